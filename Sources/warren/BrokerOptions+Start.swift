@@ -92,7 +92,7 @@ extension BrokerPorts {
         ]
     }
 
-    /// The option that has asked for a port; nil if the system has chosen it.
+    /// The command-line option that requested a port; nil if the system chose the port.
     func option(of port: Int, nodes: Int) -> String? {
         named.first { $0.port.map { ($0..<$0 + nodes).contains(port) } == true }?.option
     }
@@ -101,6 +101,7 @@ extension BrokerPorts {
     func checkOverlap(nodes: Int) throws {
         let fixed = named.compactMap { option, port in port.flatMap { $0 == 0 ? nil : (option: option, port: $0) } }
         for (place, one) in fixed.enumerated() {
+            // Each option takes one consecutive port for each node.
             for other in fixed[..<place] where abs(one.port - other.port) < nodes {
                 throw Failure(
                     "\(other.option) \(other.port) and \(one.option) \(one.port) overlap: choose ports that are at "

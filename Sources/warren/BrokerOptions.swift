@@ -63,13 +63,15 @@ struct BrokerOptions: ParsableArguments {
     )
     var salvage = false
 
-    /// A smaller size speeds up tests that start thousands of brokers, because each start fills a segment with zeros.
+    /// Lets tests use smaller segments. That speeds up tests that start thousands of brokers, because each start fills
+    /// a segment with zeros.
     @Option(
         name: .customLong("segment-size"), help: ArgumentHelp("Size of a journal segment, in KiB.", visibility: .hidden)
     )
     var segmentKiB = Self.segmentKiBRange.upperBound
 
-    /// The disk alarm leaves no room for segments above the default size.
+    /// The valid segment sizes. The default is also the maximum, because the disk alarm leaves no room for larger
+    /// segments.
     private static let segmentKiBRange = 64...(Journal.segmentBytes >> 10)
 
     @OptionGroup(title: "TLS") var tls: TLSArguments
@@ -85,7 +87,8 @@ struct BrokerOptions: ParsableArguments {
         return ports
     }
 
-    /// The first option that differs from its default. The other options of TLS need a certificate.
+    /// The first option that differs from its default. Of the TLS options, the certificate stands for those that
+    /// require it.
     var firstGiven: String? {
         get throws {
             let standard = try Self.parse([])
@@ -124,8 +127,8 @@ struct BrokerOptions: ParsableArguments {
         }
     }
 
-    /// Set only by the demo, not by an option. With few messages, frequent snapshots and packing cost little and save a
-    /// lot of memory.
+    /// Whether the broker is tuned for few messages; only the demo sets this, and there is no option for it. With few
+    /// messages, frequent snapshots and packing cost little and save a lot of memory.
     var holdsFewMessages = false
 
     /// The limits of a node that ``holdsFewMessages``.

@@ -3,7 +3,7 @@ import WarrenConfig
 
 /// The question before a command changes a broker.
 enum Confirmation {
-    /// Asks at the terminal. With `name`, the user must type that instead of "y".
+    /// Asks for confirmation at the terminal. If `name` is given, the user must type it instead of "y".
     ///
     /// - Throws: A failure with `refusal` if the answer is no, and one that suggests `--yes` if there is no terminal.
     static func ask(typing name: String? = nil, orFailWith refusal: String) async throws(Failure) {

@@ -10,7 +10,7 @@ import WarrenTerminal
 
 /// Opens the console on endpoints and waits for its end; without a terminal, prints a snapshot instead.
 struct ConsoleSession {
-    /// The broker that it starts on.
+    /// The broker that the console shows first.
     let broker: ConsoleBroker
     let display: DisplayOptions
 
@@ -53,11 +53,13 @@ struct ConsoleSession {
 
     /// Runs work before the screen opens, such as starting the embedded broker or reading a password.
     ///
-    /// The signals that are blocked for the screen end the process during that time, because otherwise a start that
-    /// hangs could not be interrupted. An ephemeral cluster has to remove its directory, so its signals stay blocked.
+    /// The signals that are normally blocked for the screen are allowed to end the process while the work runs, because
+    /// otherwise a start that hangs could not be interrupted. For an ephemeral cluster they stay blocked, because it
+    /// has to remove its directory.
     static func beforeScreen<Value>(isEphemeral: Bool, _ start: () async throws -> Value) async throws -> Value {
         guard Screen.isAvailable, !isEphemeral else { return try await start() }
         let hasStarted = DispatchSemaphore(value: 0)
+        // Signal masks are per thread, so one extra thread with unblocked signals is enough to receive them.
         async let isBlockedAgain: Void = withCheckedContinuation { continuation in
             Thread.detachNewThread {
                 Screen.unblockSignals()

@@ -46,8 +46,8 @@ extension MessagesCommand {
                     readdressed.insert(plan.names.queue)
                 }
                 for plan in plans {
-                    // The result also mentions this, but it is never printed if this run is killed after its last
-                    // change.
+                    // Warn of duplicates now. The result mentions them too, but is never printed if this run is killed
+                    // after its last change.
                     if plan.stage == .interrupted {
                         Main.standardError("\(plan.names.queue.name): resuming; \(ConversionResult.duplicates)".visible)
                     }
@@ -91,7 +91,8 @@ extension MessagesCommand {
             return plans
         }
 
-        /// Asks a separate question that `--yes` does not answer. Returns false if the plan does not need it.
+        /// Asks whether the retries of readdressed messages may be lost; `--yes` does not answer this question. Returns
+        /// false if the plan readdresses no messages.
         private func confirmsReaddressing(_ plan: ConversionPlan) throws -> Bool {
             guard plan.readdressesMessages else { return false }
             let name = plan.names.queue.name

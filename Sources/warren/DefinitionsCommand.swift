@@ -94,7 +94,7 @@ struct DefinitionsCommand: Subcommand {
                 if comparison.sentCount > 0 {
                     guard yes else { throw Failure("nothing was sent; add --yes to import", .no) }
                     try await send(comparison, to: endpoint)
-                    // The broker may refuse the login that has just changed.
+                    // Do not compare again if the import changed our own login, because the broker may now refuse it.
                     guard comparison.loginWarning == nil else { return print("Imported.") }
                     comparison = try await request.afterImport.compare(with: endpoint)
                     Main.standardOutput("Imported. Compared again: \(comparison.summary).")

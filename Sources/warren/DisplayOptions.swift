@@ -41,7 +41,7 @@ struct DisplayOptions: ParsableArguments {
         }
     }
 
-    /// The settings of the console. `fallback`: the theme of the context, used if the command line names none.
+    /// The settings of the console. `fallback` is the context's theme, which is used if the command line names none.
     func settings(label: String? = nil, theme fallback: String? = nil) throws -> ConsoleSettings {
         let environment = ProcessInfo.processInfo.environment
         var settings: ConsoleSettings

@@ -52,7 +52,8 @@ struct DrillCommand: Subcommand {
             "warren drill run --uri amqp://localhost": "all drills on that broker, without crashes",
         ])
 
-        /// Checked only in `run`: the value of an unknown option would be reported as an unknown drill.
+        /// The names are checked in `run`, not while parsing, where the value of an unknown option would be reported as
+        /// an unknown drill.
         @Argument(
             help: ArgumentHelp("The drills to run; see 'warren drill list'.", valueName: "name"),
             completion: .list(Drill.allCases.map(\.rawValue)))
@@ -89,8 +90,8 @@ struct DrillCommand: Subcommand {
                 valueName: "command"))
         var restartCommand: String?
 
-        /// The main command consumes these options wherever they appear, so they can only be read through its option
-        /// group.
+        /// The options for a remote broker, such as `--insecure`. The main command consumes them wherever they appear,
+        /// so a drill can read them only by sharing this option group.
         @OptionGroup(visibility: .private) var remote: EndpointOptions
 
         @Option(help: ArgumentHelp("Duration of the end-to-end drill.", valueName: "seconds"))
@@ -105,7 +106,7 @@ struct DrillCommand: Subcommand {
         @Option(help: "text or json.")
         var format = Format.text
 
-        /// A crashed node must start again, and that may take minutes.
+        /// How long the cleanup after a signal may take. It has to restart crashed nodes, which may take minutes.
         private static let cleanupPatience = Duration.seconds(600)
         private static let width = 100
 
@@ -122,7 +123,8 @@ struct DrillCommand: Subcommand {
                 throw ValidationError("--crash-command and --restart-command must be used together")
             }
             for case let command? in [crashCommand, restartCommand] {
-                // The shell would run the node's name as a program.
+                // Refuse a command that is empty or ends with `;`, `&` or `|`, because the shell would run the appended
+                // node name as a program.
                 guard command.last(where: { !$0.isWhitespace }).map(";&|".contains) ?? true else { continue }
                 throw ValidationError("'\(command)' must end with a command, to which the node's name is appended")
             }
@@ -178,7 +180,7 @@ struct DrillCommand: Subcommand {
                     management: management.first.flatMap { try? EndpointURL($0) })
             }
             if Set(nodes.map(\.virtualHost)).count > 1 { throw Failure("every --uri must use the same vhost", .usage) }
-            // The management API has the same users.
+            // Log in to the management API as the AMQP user, because both have the same users.
             environment[Credentials.userVariable] = nodes[0].user
             environment[Credentials.passwordVariable] = nodes[0].password
             var plan = RemoteTarget.Plan(nil, environment: environment)

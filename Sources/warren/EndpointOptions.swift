@@ -18,7 +18,7 @@ struct EndpointOptions: ParsableArguments {
         "The management API of a RabbitMQ, LavinMQ or Warren: localhost, HOST:PORT or a URL. Give one for each node.",
         valueName: "address")
 
-    // Each help has one line at 80 columns, so that `warren --help` fits 40 lines.
+    // Each help text fits on one line at 80 columns, so that `warren --help` fits in 40 lines.
     @Option(
         name: .customLong("connect"),
         help: ArgumentHelp("Same as the address argument; one per node.", valueName: "address", visibility: .hidden))
@@ -62,7 +62,7 @@ struct EndpointOptions: ParsableArguments {
 
     var namesBroker: Bool { context != nil || !addresses.isEmpty }
 
-    /// The first option that only a remote broker takes.
+    /// The first given option that applies only to a remote broker; nil if there is none.
     var firstGiven: String? {
         let options = [
             ("--vhost", vhost != nil),
@@ -79,7 +79,7 @@ struct EndpointOptions: ParsableArguments {
         if (certfile == nil) != (keyfile == nil) { throw ValidationError("use --certfile and --keyfile together") }
     }
 
-    /// The options with the addresses that were given as arguments, without `--connect`.
+    /// Returns these options plus the addresses that were given as plain arguments instead of with `--connect`.
     func adding(_ words: [String]) throws -> EndpointOptions {
         if let word = words.first(where: { !BrokerAddress.isMeant(by: $0) }) {
             let isSubcommand = WarrenCommand.configuration.subcommands.contains { $0.name == word }
@@ -92,7 +92,8 @@ struct EndpointOptions: ParsableArguments {
         return options
     }
 
-    /// The same for a command that needs a broker.
+    /// Like ``adding(_:)``, for a command that needs a broker. If none is given, a reading command uses ``localBroker``
+    /// and a changing command fails.
     func adding(_ words: [String], for use: Use) throws -> EndpointOptions {
         guard words.isEmpty, !namesBroker else { return try adding(words) }
         guard use == .reading else {
@@ -132,7 +133,7 @@ struct EndpointOptions: ParsableArguments {
         if found?.token != nil, login.user != nil || login.passwordFile != nil {
             throw Failure("this context logs in with a token: leave out --user and --password-file", .usage)
         }
-        // The context's password is that of the context's user.
+        // If `--user` names another user, drop the context's password, which belongs to the context's user.
         if let user = login.user, user != found?.user {
             found?.user = nil
             found?.password = nil
@@ -162,7 +163,7 @@ struct EndpointOptions: ParsableArguments {
         return plan
     }
 
-    /// The user that is named, if any.
+    /// The user name from the URL, the context, `--user` or the environment; nil if there is none.
     private func user(of plan: RemoteTarget.Plan) throws -> String? {
         let urls = addresses.compactMap { try? EndpointURL($0) }
         if let user = login.user, urls.contains(where: { $0.user != nil && $0.user != user }) {
@@ -173,7 +174,7 @@ struct EndpointOptions: ParsableArguments {
 }
 
 extension EndpointOptions {
-    /// Runs some work on the first endpoint that answers, and closes all afterwards.
+    /// Runs some work on the first endpoint that answers, and closes all endpoints afterwards.
     func withEndpoint<Value>(_ work: (RemoteEndpoint, RemoteTarget) async throws -> Value) async throws -> Value {
         try await withTarget { target in
             let endpoint = target.endpoints[try await RemoteEndpoint.firstOverview(of: target.endpoints).place]
@@ -210,14 +211,15 @@ extension EndpointError {
 }
 
 extension RemoteTarget {
-    /// Throws unless a command may change the broker. `unlock` has the names that the user has given.
+    /// Throws unless a command may change the broker. `unlock` has the values of `--unlock`.
     func checkAllowed(unlock: [String]) throws(Failure) {
         if let reason = refusal(unlock: unlock) { throw Failure(reason, .notPermitted) }
     }
 }
 
 extension Failure {
-    /// Why a broker could not be opened, perhaps that of a context.
+    /// The failure for an error in connecting to a broker. `context` is the name of the broker's context, if it has
+    /// one.
     init(connecting error: any Error, to context: String? = nil) {
         switch error {
         case let failure as Failure: self = failure

@@ -19,7 +19,7 @@ struct GateOptions: ParsableArguments {
     )
     var accept: [StopCheck.Risk] = []
 
-    /// Nil for an ordinary check.
+    /// The question and the node that it is about; nil for an ordinary check.
     var question: (NodeGate.Question, node: String)? {
         safeToStop.map { (.safeToStop, $0) } ?? caughtUp.map { (.caughtUp, $0) }
     }

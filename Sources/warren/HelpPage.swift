@@ -7,7 +7,7 @@ struct HelpPage {
     /// Options of a shared group that mean nothing to this command. They are accepted, so that old command lines work.
     var unusedOptions: [String] = []
 
-    /// The options that only a command with an AMQP connection or with Prometheus's metrics uses.
+    /// The options that are unused unless a command connects over AMQP or reads Prometheus metrics.
     static let amqp = "--amqp"
     static let metrics = "--metrics"
 
@@ -31,7 +31,8 @@ struct HelpPage {
         [examples.count == 1 ? "EXAMPLE:" : "EXAMPLES:"] + examples.flatMap { ["  # \($0.value)", "  \($0.key)"] }
     }
 
-    /// The first line of an option is indented by two spaces, and its continuation lines by more.
+    /// Removes the ``unusedOptions`` from a help text. An option's first line is indented by two spaces, and its
+    /// continuation lines by more.
     private func droppingUnusedOptions(from lines: [String]) -> [String] {
         var isDropping = false
         return lines.filter { line in

@@ -5,13 +5,14 @@ import WarrenManagementModel
 import WarrenPanelKit
 import WarrenRemote
 
-/// The contexts of the configuration, as a console uses them beside the broker that it starts on.
+/// The contexts in the configuration file, which the console offers besides the broker that it starts on.
 struct KnownContexts {
     private let display: DisplayOptions
     private let file: Result<ContextFile, FileError>
     private var labels: [ContextLabel]
 
-    /// Reads the configuration. An error in it is shown in the console: the first broker may need no configuration.
+    /// Reads the configuration. An error in it is shown in the console instead of being thrown, because the first
+    /// broker may need no configuration.
     init(_ display: DisplayOptions) {
         self.display = display
         file = Result { () throws(FileError) in
@@ -46,7 +47,7 @@ struct KnownContexts {
 
     /// Opens a context without the terminal.
     @Sendable func open(_ name: String, login: Login?) async throws -> ConsoleBroker {
-        // A context that was unknown at the start has been added by the form.
+        // Reload the file if the context was unknown at the start, because the user has since added it in the console.
         let context =
             try (try? file.get().context(named: name))
             ?? ContextFile.load(path: nil, environment: ProcessInfo.processInfo.environment).context(named: name)
@@ -57,7 +58,7 @@ struct KnownContexts {
 
     private func complete(_ settings: inout ConsoleSettings) {
         settings.contexts = labels
-        // The demo has problems on purpose.
+        // Send no notifications in the demo, whose problems are deliberate.
         settings.notify = settings.hasTour ? nil : (try? file.get().notify) ?? Notify()
     }
 }

@@ -40,15 +40,16 @@ enum Main {
     private static func refuseForeignOptions(of command: any ParsableCommand.Type) throws {
         guard command != ConsoleCommand.self, let names = names(of: command, below: WarrenCommand.self), !names.isEmpty
         else { return }
-        // A name may also be the value of an option, so each of its places is tried.
-        var readings = [Array(CommandLine.arguments.dropFirst())]
+        // Remove the subcommand's names from the arguments. The same word may also be an option's value, so try
+        // removing each occurrence in turn.
+        var candidates = [Array(CommandLine.arguments.dropFirst())]
         for name in names {
-            readings = readings.flatMap { words in
+            candidates = candidates.flatMap { words in
                 words.indices.filter { words[$0] == name }.map { Array(words[..<$0] + words[($0 + 1)...]) }
             }
         }
         var refusal = ""
-        for arguments in readings {
+        for arguments in candidates {
             do {
                 _ = try command.parseAsRoot(arguments)
                 return
@@ -70,11 +71,13 @@ enum Main {
         return nil
     }
 
-    /// The console reads a long list every few seconds and frees the previous one. By default the allocator keeps the
-    /// freed memory in one arena per thread, which takes 78 MiB instead of 56 MiB with 10,000 queues.
+    /// Tunes the allocator for the console, which reads a long list every few seconds and frees the previous one. By
+    /// default the allocator keeps freed memory in one arena per thread, which takes 78 MiB instead of 56 MiB with
+    /// 10,000 queues.
     private static func keepMemorySmall() {
         warren_limit_arenas(2)
-        // Frames and replies are below these sizes. Asking the system anew for their memory took a tenth of the CPU.
+        // Keep and reuse blocks up to this size, which covers screen frames and API replies. Requesting their memory
+        // from the system each time took a tenth of the CPU time.
         warren_trim_above(640 << 10)
         warren_map_above(640 << 10)
     }
@@ -132,10 +135,10 @@ enum Main {
             .joined(separator: "\n")
     }
 
-    /// Writes a line to standard error, or with another terminator a part of one.
+    /// Writes text to standard error, followed by `terminator`.
     static func standardError(_ text: String, terminator: String = "\n") { put(text + terminator, to: STDERR_FILENO) }
 
-    /// Writes a line after the program's name to standard error, without control characters.
+    /// Writes a line to standard error, with the prefix "warren: " and without control characters.
     @Sendable static func warn(_ text: String) { standardError("warren: \(text.visible)") }
 
     /// Writes a line to standard output at once: a program at the other end of a pipe may wait for it.

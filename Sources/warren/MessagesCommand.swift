@@ -98,7 +98,8 @@ struct MessagesCommand: Subcommand {
                 throw Failure(error.description, .usage)
             }
             guard let saved else { throw Failure("\(file) has no messages to restore", .no) }
-            // Messages of several virtual hosts are merged only into a queue that is named in full.
+            // Accept messages that were saved from different virtual hosts only if the user names both the queue and
+            // its vhost.
             let source = RestoreFile(
                 path: file, firstLine: fromLine, notes: Options.log.restoreNotes,
                 savedVhost: queue != nil && options.remote.vhost != nil ? nil : saved.vhost,
@@ -207,7 +208,8 @@ struct MessagesCommand: Subcommand {
             }
         }
 
-        /// The options with the broker's addresses, and the arguments that follow those; see ``Operands``.
+        /// Splits the arguments into the broker's addresses and the command's own arguments. Returns the options with
+        /// those addresses added, and the command's arguments; see ``Operands``.
         func reading(_ words: [String], _ names: [String], more: Int = 0) throws -> (Options, [String]) {
             let operands = try Operands(words, names, more: more, at: remote, for: .changing)
             var options = self
@@ -320,7 +322,7 @@ struct MessagesCommand: Subcommand {
             }
         }
 
-        /// `said` has the warnings that were already printed.
+        /// Reads and holds the messages, and then sends them back. `said` has the warnings that were already printed.
         private func readAndSendBack(
             _ order: MoveOrder, after said: [String], by mover: MessageMover, at endpoint: RemoteEndpoint, place: String
         ) async throws -> MoveTally {
@@ -349,7 +351,8 @@ struct MessagesCommand: Subcommand {
             }
             await source.close()
             let risk = source.hold?.atRisk
-            // In these cases the caller prints no result.
+            // Warn here after a cancellation or an error, because the caller then prints no result that would mention
+            // the risk.
             if let risk, Task.isCancelled || (try? result.get()) == nil { Main.warn(risk.clause) }
             var tally = try result.get()
             tally.atRisk += risk.map { [$0] } ?? []
@@ -373,7 +376,7 @@ struct MessagesCommand: Subcommand {
                 defer { progress.end() }
                 return try await move { progress.show($0) }
             }
-            // After a signal the command ends here.
+            // Print the result now if a signal cancelled the move, because the caller will not get to print it.
             if Task.isCancelled { printResult(tally, of: order) }
             return tally
         }

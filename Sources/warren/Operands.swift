@@ -6,18 +6,19 @@ struct Operands {
     let values: [String]
 
     /// - Parameters:
-    ///   - names: Those of the required arguments, such as `["QUEUE", "FILE"]`.
+    ///   - names: The names of the required arguments, such as `["QUEUE", "FILE"]`.
     ///   - more: How many arguments may follow them.
     /// - Throws: A usage error that names the first missing argument.
     init(
         _ words: [String], _ names: [String], more: Int = 0, at remote: EndpointOptions, for use: EndpointOptions.Use
     ) throws {
+        // A command that changes a broker has no default address, so a surplus first word must be the address.
         let hasSpareWord = use == .changing && words.count > names.count
         let mayBeginWithAddress = hasSpareWord || words.first.map(Self.isAddress) == true
         let beginsWithAddress = !remote.namesBroker && mayBeginWithAddress
-        let addresses = max(words.count - names.count - more, beginsWithAddress ? 1 : 0)
-        self.remote = try remote.adding(Array(words.prefix(addresses)), for: use)
-        values = Array(words.dropFirst(addresses))
+        let addressCount = max(words.count - names.count - more, beginsWithAddress ? 1 : 0)
+        self.remote = try remote.adding(Array(words.prefix(addressCount)), for: use)
+        values = Array(words.dropFirst(addressCount))
         if let missing = names.dropFirst(values.count).first {
             let address = use == .changing ? "ADDRESS" : "[ADDRESS]"
             let usage = ([address] + names).joined(separator: " ")

@@ -137,7 +137,7 @@ struct PerfCommand: AsyncParsableCommand, Subcommand {
                     var report = try await generator.run { [rounds] progress in
                         line.show("round \(round)/\(rounds)  \(uri)  \(progress)")
                     }
-                    // The broker's own words must not control the terminal.
+                    // The broker supplies this text, so remove any control characters before it reaches the terminal.
                     report.product = report.product.visible
                     reports.append(report)
                 } catch let error as ClientError {

@@ -136,7 +136,7 @@ struct QueuesCommand: Subcommand {
         @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
         @OptionGroup(title: "The broker") var remote: EndpointOptions
 
-        /// Plans the change of every queue before it makes the first.
+        /// Plans the changes to all queues, asks for confirmation, and only then makes the changes.
         func run(on words: [String], asksAlways: Bool, _ plan: @escaping Planning) async throws {
             let operands = try Operands(words, ["QUEUE"], more: words.count, at: remote, for: .changing)
             try await operands.remote.withEndpoint { _, target in
@@ -165,7 +165,8 @@ struct QueuesCommand: Subcommand {
             }
         }
 
-        /// Prints the plans that are worth reading, and asks. A queue whose name must be typed has a question of its own.
+        /// Prints the plans and asks for confirmation. Harmless plans are skipped, except in a dry run or with
+        /// `asksAlways`. A queue whose name must be typed gets a separate question.
         private func confirm(
             _ plans: [UnattendedConsole.Plan], of queues: [QueueID], on address: String, asksAlways: Bool
         ) async throws {

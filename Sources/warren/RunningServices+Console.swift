@@ -28,7 +28,8 @@ extension RunningServices {
 }
 
 extension BrokerOptions {
-    /// All embedded brokers have the same address. Only the data directory says whether two are the same broker.
+    /// Identifies this embedded broker by its data directory, because all embedded brokers have the same address.
+    /// Without a data directory the identity is random.
     var identity: String {
         "embedded "
             + (data.map { URL(filePath: $0).resolvingSymlinksInPath().path(percentEncoded: false) } ?? "\(UUID())")

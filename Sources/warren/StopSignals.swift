@@ -13,7 +13,7 @@ final class StopSignals: @unchecked Sendable {
     /// How long a command may take to requeue its messages or to delete its queues after a signal.
     static let cleanupTime = Duration.seconds(15)
 
-    /// From here on the signals no longer end the process by themselves.
+    /// Installs the handlers. From then on, these signals no longer end the process by themselves.
     init(_ numbers: [Int32] = [SIGTERM, SIGINT]) {
         (stream, send) = AsyncStream.makeStream(of: Int32.self)
         sources = numbers.map { DispatchSource.makeSignalSource(signal: $0, queue: .global()) }
@@ -45,7 +45,7 @@ final class StopSignals: @unchecked Sendable {
     static func run<Value: Sendable>(
         cleaningUpWithin patience: Duration, else risk: String, _ work: @escaping @Sendable () async throws -> Value
     ) async throws -> Value {
-        // SIGHUP is a closed terminal.
+        // SIGHUP arrives when the terminal is closed.
         let signals = StopSignals([SIGTERM, SIGINT, SIGHUP])
         let work = Task(operation: work)
         let watch = Task {
@@ -56,7 +56,8 @@ final class StopSignals: @unchecked Sendable {
                 exit(128 + number)
             }
             Task {
-                // Programs such as timeout(1) send their signal twice.
+                // Only a further ctrl-c cuts the cleanup short, because programs such as timeout(1) send their signal
+                // twice.
                 while let next = await signals.wait() { if next == SIGINT { giveUp() } }
             }
             Task {

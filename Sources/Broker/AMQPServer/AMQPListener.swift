@@ -56,12 +56,12 @@ package struct AMQPSPort: Sendable {
     }
 }
 
-/// An AMQP port of a node. Its connections live on the node's loop.
+/// A node's listening socket for AMQP. The connections that it accepts run on the node's event loop.
 package struct AMQPListener {
     let channel: any NIOCore.Channel
     let isEncrypted: Bool
 
-    /// Limits on a socket's unsent bytes. Its deliveries pause above `high` and resume below `low`.
+    /// Limits on a socket's unsent bytes. Deliveries to its client pause above `high` and resume below `low`.
     static let writeWaterMark = ChannelOptions.Types.WriteBufferWaterMark(low: 262_144, high: 1_048_576)
     /// How many times a socket is read before other work on the event loop gets its turn.
     static let readsPerTurn: UInt = 4

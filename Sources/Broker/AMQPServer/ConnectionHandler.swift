@@ -18,19 +18,20 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
     private let isEncrypted: Bool
     private var connection: Connection?
     private var context: ChannelHandlerContext?
-    /// Received bytes that the connection has not parsed: part of a frame, or everything while it does not want to
-    /// read.
+    /// Received bytes that the connection has not parsed yet: an incomplete frame, or all bytes that arrived while the
+    /// connection had paused reading.
     private var unparsed: ByteBuffer?
     /// Whether the connection left bytes in `unparsed` because it did not want to read. `isReading` cannot show this,
     /// because the connection may want to read again before `update` asks it.
     private var hasStopped = false
     private var isReading = true
     private var isClosing = false
+    /// Whether the close after `lastFlushTimeout` has been scheduled.
     private var hasLastDeadline = false
     private var pacing = ReadPacing()
-    /// Whether a pause of `pacing` is under way.
+    /// Whether the socket is being left unread for a moment, as `pacing` has decided.
     private var isPausing = false
-    /// Whether the socket may have unsent bytes. The flag saves asking every socket, which would be slow.
+    /// Whether the socket may have unsent bytes. If false, `unsentBytes` can skip querying the socket, which is slow.
     private var mayHaveUnsent = false
 
     init(driver: NodeDriver, isEncrypted: Bool) {
@@ -124,7 +125,7 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
-        // This may be called by a write inside a tick, so the next tick does the rest.
+        // A write inside a tick may trigger this callback, so only record the state here and schedule another tick.
         connection?.transportIsWritable(context.channel.isWritable)
         driver.scheduleTick()
     }
@@ -197,6 +198,7 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
             // Fails only on a channel that is closed already.
             try? context.channel.syncOptions?.setOption(.autoRead, value: wanted)
         }
+        // If reading resumes, parse the bytes left over from the pause, because no new read may come to trigger that.
         guard wanted, hasStopped else { return }
         hasStopped = false
         guard unparsed != nil else { return }
@@ -204,7 +206,7 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
         context.eventLoop.execute { loop.value.consumeKept() }
     }
 
-    /// Parses the kept bytes, unless `channelRead` has already done so together with newer ones.
+    /// Parses the bytes in `unparsed`, unless `channelRead` has already done so together with newer ones.
     private func consumeKept() {
         guard let kept = unparsed else { return }
         unparsed = nil

@@ -5,8 +5,8 @@ package import NIOCore
 package import WarrenEngine
 package import WarrenJournal
 
-/// Drives one node on one event loop: passes the time in, ticks after every batch of bytes, sleeps until the node's
-/// next deadline.
+/// Runs one node on one event loop. The driver gives the node the current time, ticks it after every batch of received
+/// bytes, and sets a timer for the node's next deadline.
 ///
 /// Any thread may call `perform`, `stop` and `awaitStorageFailure`; everything else belongs to the event loop.
 package final class NodeDriver: NodeLoop, @unchecked Sendable {
@@ -65,8 +65,8 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
                 directory, sync: data.sync, roomBytes: FileStorage.room(for: configuration.segmentBytes)
             ) { [eventLoop] in eventLoop.execute($0) }
             configuration.storage = files
-            // A cluster node's incarnation is stored beside its journal. A single node uses the wall clock. If that was
-            // set back, the node corrects the number.
+            // A cluster node's incarnation (the number of this start) is stored beside its journal. A single node uses
+            // the wall clock instead, and corrects the number itself if the clock was set back.
             if configuration.cluster == nil { configuration.incarnation = wall }
             node = Node(configuration, now: now)
             summary = try node.recover(salvages: data.salvages) { visit throws(StorageError) in
@@ -81,7 +81,7 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
         node.wake = { [unowned self] in scheduleTick() }
         node.onStorageFailure = { [storageFailure] error in storageFailure.withLockedValue { $0.fail(error) } }
         self.node = node
-        // The start may have journaled something.
+        // Starting may have appended records to the journal, and a tick is needed to write them.
         scheduleTick()
         return summary
     }
@@ -163,7 +163,7 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
         }
     }
 
-    /// Runs a tick at a time, or after the pause if that is later.
+    /// Schedules a tick for `deadline`, but at least `pause` nanoseconds from now. An earlier alarm is left in place.
     private func setAlarm(_ deadline: Instant, pause: UInt64 = NodeDriver.pauseNanoseconds) {
         let time = max(deadline, Instant(nanoseconds: now.nanoseconds + pause))
         if let alarmDeadline, alarmDeadline <= time { return }
@@ -173,7 +173,8 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
             alarmDeadline = nil
             tick()
         }
-        // A debug build may take most of the pause to set the alarm. Then the pause begins again, twice as long.
+        // In a debug build, setting the alarm may itself use up most of the pause. If less than half is left, set the
+        // alarm again with twice the pause.
         guard now.nanoseconds + pause / 2 > time.nanoseconds else { return }
         alarmDeadline = nil
         setAlarm(deadline, pause: pause * 2)
@@ -183,10 +184,10 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
     func measureTicks() { meter.start() }
 
     package func perform(_ work: @escaping @Sendable (Node?) -> Void) {
-        let isTaken = isStopped.withLockedValue { isStopped in
+        let isAccepted = isStopped.withLockedValue { isStopped in
             if !isStopped {
                 eventLoop.execute { [self] in
-                    // The clock of an idle node is behind, because it did not tick.
+                    // A node's clock only advances when the node is called, so it is out of date after an idle period.
                     node?.advance(to: now)
                     work(hasEnded ? nil : node)
                     tick()
@@ -194,7 +195,7 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
             }
             return !isStopped
         }
-        if !isTaken { work(nil) }
+        if !isAccepted { work(nil) }
     }
 }
 

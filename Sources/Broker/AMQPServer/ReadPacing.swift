@@ -1,11 +1,12 @@
 /// Decides when to leave a publisher's socket unread for a moment, so that the next read brings more.
 ///
-/// Most clients write each publish by itself. The broker would wake, read and write once for each, and these system calls
-/// cost several times as much as the message.
+/// Most clients write each publish to the socket separately. Without pacing, the broker would wake up, read and write
+/// once per message, and these system calls cost several times as much as handling the message.
 ///
-/// A pause would slow down a client that waits for answers. So the client must only publish, on one channel, and must
-/// have shown that it does not wait: a recent read held four times as many publishes as a pause gathers. Such reads
-/// happen when the broker is late. So a busy machine has pauses, and an idle one has few.
+/// A pause would slow down a client that waits for replies. So a client is only paused if it sends nothing but
+/// publishes, on one channel, and has shown that it does not wait: a recent read held four times as many publishes as
+/// would arrive during a pause. Such large reads happen when the broker falls behind, so pauses are common on a busy
+/// machine and rare on an idle one.
 struct ReadPacing {
     /// How long a pause lasts. A message waits at most this long, plus the timer's delay.
     static let pauseNanoseconds: UInt64 = 500_000
@@ -13,10 +14,11 @@ struct ReadPacing {
     static let minGatheredPublishes: UInt64 = 8
     /// A read of this many publishes is efficient enough without a pause.
     static let fullReadPublishes: UInt64 = 64
-    /// A client that waits for confirms after each batch loses half a pause per batch: on average at most an eighth of
-    /// its time with this factor.
+    /// A client is only paused if its `lead` is at least this many times the publishes that arrive during a pause. A
+    /// client that waits for confirms after each batch loses half a pause per batch on average, which this factor
+    /// limits to an eighth of its time.
     static let leadFactor: UInt64 = 4
-    /// `lead` is halved after this time: the client may have begun to wait for answers.
+    /// `lead` is halved each time this interval passes, because the client may have begun to wait for replies.
     static let halfLifeNanoseconds: UInt64 = 250_000_000
 
     /// The most publishes in one recent read. This is how far the client runs ahead of the broker's replies.
@@ -24,8 +26,8 @@ struct ReadPacing {
     private var lastRead: UInt64 = 0
     private var wasPaused = false
 
-    /// Records a read at a time in nanoseconds; `publishes` is nil if it held other methods or several channels.
-    /// Returns whether to pause before the next read.
+    /// Records a read and returns whether to pause before the next one. `publishes` counts the publishes in the read,
+    /// or is nil if the read held other methods or used several channels. `now` is in nanoseconds.
     mutating func shouldPause(afterReading publishes: UInt64?, at now: UInt64) -> Bool {
         guard let publishes else {
             lead = 0
@@ -33,9 +35,12 @@ struct ReadPacing {
             wasPaused = false
             return false
         }
+        // Halve the lead once for each half-life that has begun since the last read.
         lead >>= now / Self.halfLifeNanoseconds - lastRead / Self.halfLifeNanoseconds
+        // The last pause gathered too few publishes to be worthwhile, so make the next pause less likely.
         if wasPaused, publishes < Self.minGatheredPublishes { lead -= lead / 4 }
         lead = max(lead, publishes)
+        // How many publishes would arrive during a pause, at the current rate.
         let gathered = publishes * Self.pauseNanoseconds / max(now - lastRead, 1)
         lastRead = now
         let isWorthPausing = publishes < Self.fullReadPublishes && gathered >= Self.minGatheredPublishes

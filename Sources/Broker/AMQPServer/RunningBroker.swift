@@ -31,9 +31,9 @@ package final class RunningBroker: Sendable {
         self.recovered = recovered
     }
 
-    /// Starts a node on its own thread and opens its AMQP port; port 0 means any free port, nil means no port. With
-    /// `data` the node recovers from that directory and keeps its durable state there; without, nothing survives the
-    /// node. `amqps` opens a port with TLS too.
+    /// Starts a node on its own thread and opens its AMQP port. A `port` of 0 means any free port, and nil means none.
+    /// `amqps` opens an additional port with TLS. If `data` is given, the node recovers from that directory and keeps
+    /// its durable state there. Otherwise nothing is stored.
     /// - Throws: `ListenError` if the port cannot be opened and `StorageError` if the directory cannot be used; nothing
     ///   is left running then.
     package static func start(
@@ -76,8 +76,8 @@ package final class RunningBroker: Sendable {
     /// The node's loop, for embedding.
     package var loop: any NodeLoop { driver }
 
-    /// The longest tick of the node's loop since the last call with `reset`, in nanoseconds; 0 before the first. Time in
-    /// which other programs had the processor does not count.
+    /// The longest tick of the node's loop since the last call with `reset`, in nanoseconds; 0 until the first such
+    /// call. Time in which other programs had the processor does not count.
     package func longestTick(reset: Bool = false) async throws -> UInt64 {
         try await driver.eventLoop.submit { [driver] in
             let longest = driver.meter.longest ?? 0

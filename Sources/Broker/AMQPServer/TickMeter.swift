@@ -14,13 +14,13 @@ struct TickMeter {
     mutating func tickBegins(at now: Instant) { begun = (now, Self.waitedForProcessor) }
 
     mutating func tickEnds(at now: Instant) {
-        let taken = now.nanoseconds - begun.at.nanoseconds
-        let waited = max(Self.waitedForProcessor, begun.waited)
-        longest = max(longest ?? 0, taken - min(taken, waited - begun.waited))
+        let elapsed = now.nanoseconds - begun.at.nanoseconds
+        let totalWaited = max(Self.waitedForProcessor, begun.waited)
+        longest = max(longest ?? 0, elapsed - min(elapsed, totalWaited - begun.waited))
     }
 
-    /// How long this thread was ready to run and had no processor, in nanoseconds (Linux, "Scheduler Statistics": the
-    /// second number); 0 on other systems.
+    /// The total time that this thread has spent waiting for a processor, in nanoseconds. Linux reports it as the
+    /// second number in `schedstat` ("Scheduler Statistics"). On other systems it is 0.
     private static var waitedForProcessor: UInt64 {
         guard let text = try? String(contentsOfFile: "/proc/thread-self/schedstat", encoding: .utf8) else { return 0 }
         return text.split(separator: " ").dropFirst().first.flatMap { UInt64($0) } ?? 0

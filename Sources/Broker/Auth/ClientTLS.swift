@@ -6,10 +6,10 @@ package struct ClientTLS: Hashable, Sendable {
         package var subject: String
         /// The distinguished name of the authority that signed it.
         package var issuer: String
-        /// "BEGIN - END", each as in ISO 8601.
+        /// The period in which the certificate is valid, as "BEGIN - END" with both times in ISO 8601.
         package var validity: String
 
-        /// A certificate that was verified.
+        /// Describes a certificate that the handshake has already verified.
         package init(subject: String, issuer: String, validity: String) {
             self.subject = subject
             self.issuer = issuer

@@ -1,15 +1,15 @@
-/// Delays the answer to refused logins: longer each time the same name fails from the same address. A correct password
-/// is accepted at once, even while other clients fail with the same name from there.
+/// Computes how long to delay the reply to a refused login. The delay grows each time the same user name fails from the
+/// same address. A correct password is never delayed, even while other clients fail with that name and address.
 package struct FailedLogins: Sendable {
     private struct Entry {
         var count: Int
         var last: UInt64
     }
 
-    /// The first delay, which doubles each time, and the longest, milliseconds. Even the longest ends before the login
-    /// timeout closes the connection.
+    /// The shortest and the longest delay, in milliseconds. The delay doubles with each failure. Even the longest delay
+    /// ends before the login timeout closes the connection.
     static let delayMilliseconds: ClosedRange<UInt64> = 100...5_000
-    /// Failures are forgotten after this time without another one, milliseconds.
+    /// Failures are forgotten after this many milliseconds without a new failure.
     static let memoryMilliseconds: UInt64 = 60_000
     /// The maximum number of pairs of name and address that are counted separately; the rest share one entry. Attackers
     /// choose the names, so memory needs a limit.
@@ -18,10 +18,11 @@ package struct FailedLogins: Sendable {
     /// The key is a hash of address and name, because names may be long.
     private var entries: [Int: Entry] = [:]
 
-    /// No failures yet.
+    /// Creates a record with no failures.
     package init() {}
 
-    /// Records a failed login at `now`, milliseconds of any clock. Returns how long to delay the answer, milliseconds.
+    /// Records a failed login and returns how many milliseconds to delay the reply. `now` is in milliseconds, on any
+    /// clock.
     package mutating func note(_ name: String, from address: String, at now: UInt64) -> UInt64 {
         var hasher = Hasher()
         hasher.combine(name)

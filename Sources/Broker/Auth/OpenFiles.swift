@@ -1,13 +1,14 @@
 internal import WarrenPOSIX
 
-/// The file descriptors of this process. A broker ends when its journal cannot open the next file, so connections leave
-/// some descriptors free.
+/// Manages the file descriptors of this process. A broker stops if its journal cannot open the next file, so
+/// connections must leave some descriptors free.
 package enum OpenFiles {
     /// The limit that RabbitMQ recommends for production ("Networking and RabbitMQ": 65,536 for some 50,000
     /// connections).
     private static let wanted: rlim_t = 65_536
 
-    /// Raises the process's limit to what a busy broker needs, as far as the system allows. A higher limit stays.
+    /// Raises the process's limit to what a busy broker needs, as far as the system allows. A limit that is already
+    /// higher is not changed.
     package static func raiseLimit() {
         guard var limit = limits else { return }
         #if canImport(Darwin)
@@ -21,8 +22,8 @@ package enum OpenFiles {
         _ = setrlimit(kind, &limit)
     }
 
-    /// Whether a new connection with this descriptor may stay. The system assigns the lowest free number (POSIX, "File
-    /// Descriptor Allocation"), so a high number means that few descriptors are left.
+    /// Whether a new connection with this descriptor can be accepted. The system assigns the lowest free number (POSIX,
+    /// "File Descriptor Allocation"), so a high number means that few descriptors are left.
     package static func hasRoom(for descriptor: Int32) -> Bool {
         guard let limit = limits else { return true }
         return rlim_t(descriptor) < limit.rlim_cur - reserve(of: limit.rlim_cur)
@@ -39,7 +40,7 @@ package enum OpenFiles {
         defer { closedir(directory) }
         var entries = 0
         while readdir(directory) != nil { entries += 1 }
-        // Without ".", ".." and the descriptor of this listing.
+        // Do not count ".", ".." and the descriptor that `opendir` itself has opened.
         return entries - 3
     }
 

@@ -60,8 +60,8 @@ package struct PasswordHash: Hashable, Sendable {
     /// The hash as it appears in exported definitions.
     package var base64: String { Data(bytes).base64EncodedString() }
 
-    /// Whether a password is the one that was hashed; never for nil, which stands for an unknown user. The password is
-    /// hashed and every byte is compared in any case, so that the time taken does not reveal names or passwords.
+    /// Whether `password` matches `hash`. A nil `hash` stands for an unknown user and never matches. The password is
+    /// always hashed and every byte is compared, so that the time taken reveals neither user names nor passwords.
     package static func accepts(_ hash: PasswordHash?, password: some Sequence<UInt8>) -> Bool {
         let stored = hash?.bytes ?? []
         let digest = (hash?.algorithm ?? .sha256).digest(of: Array(stored.prefix(saltBytes)) + password)

@@ -6,12 +6,12 @@ package struct Users: Sendable {
     /// The default user, whose password is publicly known.
     package static let guest = "guest"
 
-    /// Whether a new broker has guest with the password guest.
+    /// Whether a new broker creates the user "guest" with the password "guest".
     package private(set) var hasGuest = false
-    /// The other users, in the order in which they were added.
+    /// All users except the default guest, in the order in which they were added.
     package private(set) var fixed: [(name: String, hash: PasswordHash)] = []
 
-    /// Users with these passwords by name; by default only guest.
+    /// Creates the users from a dictionary of passwords by user name. By default there is only guest.
     package init(_ passwords: [String: String] = [guest: guest]) {
         for (name, password) in passwords.sorted(by: { $0.key < $1.key }) { add(name, password: password) }
     }

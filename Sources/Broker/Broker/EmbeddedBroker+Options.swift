@@ -3,24 +3,26 @@ import WarrenLocalCluster
 extension EmbeddedBroker {
     /// How a broker is started. By default it is one node that keeps nothing on disk, with an AMQP port on the loopback address.
     ///
-    /// Each port is that of the first node, and the other nodes take the next numbers. 0 means any free port, and nil none.
+    /// Each port number applies to the first node, and the other nodes use the following numbers. 0 means any free
+    /// port, and nil means that the port is not opened.
     public struct Options: Sendable {
-        /// From 1 to 7. A cluster serves while more than half of its nodes are up.
+        /// The number of nodes, from 1 to 7. A cluster serves while more than half of its nodes are up.
         public var nodes: Int
         /// The address to listen on.
         public var host = "127.0.0.1"
-        /// For AMQP without TLS. A cluster needs this port or ``tls``.
+        /// The port for AMQP without TLS. A cluster needs this port or ``tls``.
         public var amqpPort: Int? = 0
-        /// For RabbitMQ's management HTTP API, which also sets policies, users and permissions.
+        /// The port for RabbitMQ's management HTTP API, through which policies, users and permissions can also be set.
         public var managementPort: Int?
-        /// For AMQP with TLS.
+        /// The port and certificate for AMQP with TLS.
         public var tls: TLS?
-        /// Where durable data is kept; created if it is missing. A confirm then means that the message is synced to disk.
-        /// Without one, nothing survives ``EmbeddedBroker/stop()``, but the nodes of a cluster survive their crashes.
+        /// The directory for durable data, which is created if it is missing. With a directory, a confirm means that
+        /// the message is synced to disk. Without a directory, nothing survives ``EmbeddedBroker/stop()``, although the
+        /// nodes of a cluster keep their data when they crash.
         public var dataDirectory: String?
         /// The passwords of the administrators, by name. `guest` may only connect from this machine.
         public var users = ["guest": "guest"]
-        /// Bytes of messages in the memory of one node, above which publishers are blocked.
+        /// Publishers are blocked while the messages in a node's memory exceed this many bytes.
         public var memoryLimit = 1 << 30
         /// Whether a cluster accepts faults, from ``EmbeddedBroker/inject(_:)`` and on its management port.
         public var allowsFaults: Bool
@@ -53,7 +55,7 @@ extension EmbeddedBroker {
         let certificateFile, keyFile: String
         let port: Int
 
-        /// Both files are in PEM format. The certificate's file may have its chain after it.
+        /// Creates the settings from two PEM files. In the certificate file, the chain may follow the certificate.
         public init(certificateFile: String, keyFile: String, port: Int = 0) {
             self.certificateFile = certificateFile
             self.keyFile = keyFile

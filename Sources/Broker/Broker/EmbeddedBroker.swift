@@ -1,6 +1,6 @@
 import WarrenAMQPServer
 import WarrenAuth
-// The public declarations of these two are part of this library: connections, and faults.
+// The two modules marked `@_exported` are part of this library's API: they declare connections and faults.
 @_exported public import WarrenEngine
 import WarrenJournal
 import WarrenLocalCluster
@@ -82,8 +82,8 @@ public struct EmbeddedBroker: Sendable {
         try await Self.translatingErrors { try await services.endpoint.inject(fault) }
     }
 
-    /// Waits until the disk of a single node fails, after which the broker should be stopped. Returns nil if the broker is
-    /// stopped first, and at once for a cluster, which calls ``Options/onNodeFailure`` instead.
+    /// Waits until the disk of a single-node broker fails, after which the broker should be stopped. Returns nil if the
+    /// broker is stopped first, and at once for a cluster, which calls ``Options/onNodeFailure`` instead.
     public func diskFailure() async -> Failure? {
         await services.storageFailure().map { Failure(description: $0.description) }
     }
@@ -116,7 +116,7 @@ extension EmbeddedBroker {
         public let ready: Int?
         /// Messages that were delivered and are not acknowledged yet.
         public let unacknowledged: Int?
-        /// The number of its consumers.
+        /// The number of consumers subscribed to the queue.
         public let consumers: Int?
         /// The leader of a replicated queue, or the home node of a classic one.
         public let node: String?

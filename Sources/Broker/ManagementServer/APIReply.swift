@@ -85,7 +85,7 @@ struct APIFailure: Error, Hashable {
             var reason: String
         }
         var reply = (try? APIReply.json(Body(error: error, reason: reason), status: status)) ?? APIReply(status: status)
-        // Nagios' and Icinga's checks send their password only to this realm.
+        // The checks of Nagios and Icinga send their password only if the realm has exactly this name.
         if status == 401 { reply.headers[.wwwAuthenticate] = "Basic realm=\"RabbitMQ Management\"" }
         return reply
     }

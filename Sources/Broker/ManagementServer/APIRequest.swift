@@ -10,7 +10,7 @@ internal import WarrenManagementModel
 struct APIRequest: Sendable {
     /// The parts of the path, each percent-decoded, so that a vhost "/" is one part.
     let path: [String]
-    /// The last value of each name in the query.
+    /// The query parameters. If a name is repeated, its last value is used.
     let query: [String: String]
     private let queryPairs: [(name: String, value: String)]
     /// The reason that a client is told when its connection is closed (`X-Reason`).
@@ -19,11 +19,11 @@ struct APIRequest: Sendable {
     var body: [UInt8]
     /// The user who sent the request. It is empty until the password has been checked.
     var user = ""
-    /// The parts of the path that its ``APIRoute`` names.
+    /// The values of the route's path parameters, such as ":vhost" (see ``APIRoute``).
     var parameters: [String: String] = [:]
 
-    /// Reads a request line's target. Nil where the path is not below `/api` or `/metrics`, or is not percent-encoded
-    /// UTF-8.
+    /// Parses the target of a request line. Returns nil if the path is not under `/api` or `/metrics`, or if the target
+    /// is not valid percent-encoded UTF-8.
     init?(target: String, reason: String? = nil, body: [UInt8] = [], client: APIClient = APIClient()) {
         let parts = target.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
         guard let path = parts.first, path.hasPrefix("/") else { return nil }
@@ -54,7 +54,7 @@ struct APIRequest: Sendable {
     /// All values of a name in the query.
     func values(of name: String) -> [String] { queryPairs.filter { $0.name == name }.map(\.value) }
 
-    /// The text that the path has for ":name" in the route. Throws if the route has no such part.
+    /// The value of the path parameter ":name". Throws if the route has no such parameter.
     func parameter(_ name: String) throws(APIFailure) -> String {
         guard let text = parameters[name] else {
             throw APIFailure(status: 500, error: "internal_error", reason: "the route has no part :\(name)")
@@ -67,14 +67,15 @@ struct APIRequest: Sendable {
         ObjectID(vhost: try parameter("vhost"), name: try parameter("name"))
     }
 
-    /// The maximum number of JSON values in a body. Parsed JSON takes up to 40 times the memory of its text, and the
-    /// largest arguments of a queue have fewer.
+    /// The maximum number of JSON values in a body. It is limited because parsed JSON takes up to 40 times the memory
+    /// of its text. Even the largest argument table of a queue stays below this limit.
     static let maxValues = 131_072
 
     /// The body as JSON.
     /// - Throws: A 400 that names an invalid field or an exceeded limit, or else says `not_json`, as RabbitMQ does.
     func json<Value: Decodable>(_ type: Value.Type, maxValues: Int = maxValues) throws(APIFailure) -> Value {
-        // The decoder also reads UTF-16 and UTF-32, which `JSONExtent` would measure wrongly. JSON in UTF-8 has no zeros.
+        // Reject UTF-16 and UTF-32, which the decoder accepts but `JSONExtent` would measure wrongly. They contain zero
+        // bytes, which JSON in UTF-8 never does.
         guard !body.contains(0) else { throw .bad("not_json") }
         let extent = JSONExtent(body)
         guard extent.values <= maxValues else { throw .bad("more than \(maxValues) values") }

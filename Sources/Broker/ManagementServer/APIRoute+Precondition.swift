@@ -4,11 +4,12 @@ extension APIRoute {
     /// What a user needs for a route (RabbitMQ, "Management Plugin": access and permissions). Every route needs at
     /// least the tag `management`. The endpoint itself filters lists and checks the permissions for an operation.
     enum Precondition: Sendable {
-        /// If the path names a vhost, a permission in it or the tag `administrator`.
+        /// The tag `management`. If the path names a vhost, the user also needs a permission in that vhost or the tag
+        /// `administrator`.
         case management
-        /// Like `management`, but the tag `monitoring` is enough without a permission.
+        /// Like `management`, but a user with the tag `monitoring` needs no permission in the vhost.
         case sight
-        /// The tag `policymaker`, and a vhost as for `management`.
+        /// The tag `policymaker`, and the same access to the vhost as for `management`.
         case policymaker
         case monitoring
         case administrator

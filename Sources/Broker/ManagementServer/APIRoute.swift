@@ -1,7 +1,7 @@
 internal import HTTPTypes
 
-/// A method and a path of the API, and what answers them: `APIRoute(.get, "/api/queues/:vhost/:name", …)`. A part that
-/// begins with ":" stands for any text, which ``APIRequest/parameter(_:)`` returns.
+/// An HTTP method, a path and their handler, for example `APIRoute(.get, "/api/queues/:vhost/:name", …)`. A path
+/// segment that begins with ":" is a parameter, whose value ``APIRequest/parameter(_:)`` returns.
 struct APIRoute: Sendable {
     /// Answers a request of this route.
     typealias Answer = @Sendable (ManagementAPI) -> @Sendable (APIRequest) async throws -> APIReply

@@ -5,7 +5,8 @@ internal import HummingbirdCore
 /// Hummingbird's router, with RabbitMQ's rules for names in paths and for methods.
 struct APIRouter: Sendable {
     static let methods: [HTTPRequest.Method] = [.get, .head, .put, .post, .delete, .options]
-    /// The prefix for a path segment that the router must treat as a name. `quotedPlus` never writes this character.
+    /// A prefix that makes the router treat a path segment as a parameter value. It cannot be confused with part of a
+    /// name, because `quotedPlus` percent-encodes this character.
     private static let nameMark = "~"
 
     private let responder: RouterResponder<APIContext>
@@ -40,9 +41,10 @@ struct APIRouter: Sendable {
         return response
     }
 
-    /// Returns the path for the router, with a mark before each name that the router would misread. It skips an empty
-    /// segment, so `DELETE /api/queues/%2F//contents` would delete the queue "contents". It also mistakes a name for
-    /// the fixed word of another route if the two are equal.
+    /// Returns the path to pass to the router, with `nameMark` before each name that the router would misread. There
+    /// are two such cases. The router skips an empty segment, so `DELETE /api/queues/%2F//contents` would delete the
+    /// queue "contents". It also mistakes a name, such as a vhost called "quorum", for the same literal segment of
+    /// another route.
     private static func routedPath(_ path: [String], _ method: HTTPRequest.Method) -> String {
         let hasWordAsName =
             switch path.dropFirst().prefix(2) {
@@ -59,7 +61,8 @@ struct APIRouter: Sendable {
         }.joined()
     }
 
-    /// The answer to OPTIONS, and to a method that the path does not have: both list its methods (RFC 9110 §10.2.1).
+    /// The reply to OPTIONS, or to a method that the path does not support. Both replies list the supported methods
+    /// (RFC 9110 §10.2.1).
     private static func list(_ methods: [HTTPRequest.Method], for asked: HTTPRequest.Method) -> APIReply {
         let all: [HTTPRequest.Method] = (methods.contains(.get) ? [.head] : []) + methods + [.options]
         var reply = asked == .options ? APIReply(status: 200) : APIFailure.notAllowed.reply

@@ -30,8 +30,9 @@ final class BasicAuthentication: RouterMiddleware {
         return try await next(request, context)
     }
 
-    /// The user that the header names. Throws if the password is wrong, if the user may not log in from the client's
-    /// address, or if the user has no management tag. Each wrong password delays the answer longer.
+    /// Returns the account that the `Authorization` header names. Throws if the password is wrong, if the user may not
+    /// log in from the client's address, or if the user has no management tag. The reply is delayed longer after each
+    /// failed login.
     private func account(
         _ authorization: String?, from client: APIClient, at endpoint: any Authorizing
     ) async throws(APIFailure) -> Account {

@@ -3,8 +3,8 @@ internal import Hummingbird
 internal import HummingbirdCore
 internal import NIOCore
 
-/// Reads the body of a request, and counts its memory until the request is answered. Refuses a body that is cut off,
-/// too slow or too large, and any body while all bodies in memory are too large together.
+/// Reads the body of a request, and counts its memory until the request is answered. Refuses a body that is truncated,
+/// too slow or too large. Also refuses a body if all bodies in memory together would exceed their limit.
 struct BodyReader: RouterMiddleware {
     typealias Context = APIContext
 
@@ -33,7 +33,7 @@ struct BodyReader: RouterMiddleware {
         }
         var context = context
         context.source.request.body = body
-        // The user may have been changed or deleted while the body was arriving.
+        // Authenticate again, because the user may have been changed or deleted while the body was arriving.
         return try await authentication.handle(request, context: context, next: next)
     }
 

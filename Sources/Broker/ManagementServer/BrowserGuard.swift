@@ -3,7 +3,7 @@ internal import Hummingbird
 internal import HummingbirdCore
 internal import WarrenPOSIX
 
-/// Refuses requests that another web site makes an administrator's browser send.
+/// Protects against cross-site requests, which a malicious web page could make an administrator's browser send.
 struct BrowserGuard: RouterMiddleware {
     typealias Context = APIContext
 
@@ -12,7 +12,7 @@ struct BrowserGuard: RouterMiddleware {
     /// Whether the `Origin` header is checked. A read-only port does not need that.
     private let checksOrigin: Bool
 
-    /// `hosts` are names of this machine besides "localhost" and its own.
+    /// `hosts` lists further names to accept for this machine, besides "localhost" and its host name.
     init(hosts: [String], checksOrigin: Bool = true) {
         self.checksOrigin = checksOrigin
         let own = Self.ownName
@@ -75,7 +75,7 @@ struct BrowserGuard: RouterMiddleware {
 
     private static var ownName: String {
         var name = [CChar](repeating: 0, count: 256)
-        // Without a name of its own, the machine has only the other names.
+        // If the host name is unavailable, fall back to a name that is accepted anyway.
         guard gethostname(&name, name.count - 1) == 0 else { return "localhost" }
         return name.withUnsafeBytes { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
     }

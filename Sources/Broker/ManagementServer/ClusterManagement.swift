@@ -39,9 +39,9 @@ package final class ClusterManagement: Sendable {
         listeners = Mutex(Array(repeating: nil, count: nodes.count))
     }
 
-    /// Opens a port for each node, then follows `changes`: the node's index from 0, and whether it is alive. `trouble`
-    /// is called with a message if a port cannot be opened again. `nodes` has the plain ports in the order of the
-    /// nodes, and likewise the encrypted ones.
+    /// Opens the ports of all nodes, and then closes or reopens them as `changes` reports that a node (by its
+    /// zero-based index) has ended or started. `trouble` is called with a message if a port cannot be reopened. In
+    /// `nodes`, the plain ports must be in node order, and so must the encrypted ports.
     /// - Throws: ``ManagementListenError`` if a port cannot be opened at the start; none is open then.
     package static func start(
         _ nodes: [Node], settings: ManagementSettings = ManagementSettings(),

@@ -26,7 +26,7 @@ struct Columns {
         parts[ArraySlice(name.utf8), default: Columns()].add(path.dropFirst())
     }
 
-    /// These columns for the items of a page, and all its counts.
+    /// The columns for a paged reply: these columns apply to its `items`, and all of the page's counts are kept.
     var ofPage: Columns {
         var page = Columns()
         for name in "page page_count page_size total_count filtered_count item_count".split(separator: " ") {
@@ -55,7 +55,8 @@ struct Columns {
 }
 
 extension APIReply {
-    /// The answer to a GET in the order and with the columns that the query asks for. A page is sorted already.
+    /// The reply to a GET, sorted and reduced to the columns that the query asks for. A paged reply is not sorted here,
+    /// because it was sorted before paging.
     func shaped(by query: [String: String]) throws(APIFailure) -> APIReply {
         guard status == 200, headers[.contentType] == "application/json" else { return self }
         var reply = self

@@ -3,9 +3,10 @@ internal import NIOHTTP1
 
 /// Closes a connection that has been without traffic for too long, and one whose listener stops.
 ///
-/// An `IdleStateHandler` after the decoder reports each period of silence. So headers count as traffic only when they
-/// are complete, and a client cannot hold a connection by sending them slowly. A client that waits for an answer gets
-/// two periods. After that the answer has long been written, and the client is not reading it.
+/// An `IdleStateHandler` reports each period of silence. It sits after the HTTP decoder, so headers count as traffic
+/// only when they are complete, and a client cannot hold a connection by sending them slowly. A connection with an
+/// unanswered request is closed only after two periods. By then the answer has long been written, so the client is
+/// evidently not reading it.
 final class ConnectionGuard: ChannelDuplexHandler {
     typealias InboundIn = HTTPServerRequestPart
     typealias InboundOut = HTTPServerRequestPart
@@ -22,8 +23,8 @@ final class ConnectionGuard: ChannelDuplexHandler {
     /// Whether one period of silence has passed since the last traffic.
     private var wasSilent = false
     private var isStopping = false
-    /// Whether the last answer is written. The client's bytes are then read and dropped: a client that is still
-    /// sending would never see the answer otherwise.
+    /// Whether the connection's final answer has been written. Incoming bytes are then read and dropped, because a
+    /// client that is still sending would otherwise never see the answer.
     private var isDraining = false
     /// Completes when the socket has taken the last answer.
     private var lastAnswer: EventLoopFuture<Void>?
@@ -37,7 +38,8 @@ final class ConnectionGuard: ChannelDuplexHandler {
         case .head(var head):
             unanswered += 1
             isReadingBody = true
-            // Hummingbird sees no HTTP version, and ends a connection only for this spelling of the header.
+            // Hummingbird does not see the HTTP version, and closes a connection only for exactly "Connection: close".
+            // So set that header on every request that must be the last.
             if !head.isKeepAlive || head.headers.contains(name: "upgrade") {
                 head.headers.replaceOrAdd(name: "connection", value: "close")
             }
@@ -79,7 +81,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
         closeWhenSent(context, mode: mode, promise: promise)
     }
 
-    /// A full close drops what the socket has not taken yet, so it waits for the last answer.
+    /// Closes the connection once the last answer has been sent, because a full close discards unsent bytes.
     private func closeWhenSent(_ context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
         guard let lastAnswer else { return context.close(mode: mode, promise: promise) }
         context.flush()

@@ -1,12 +1,13 @@
 /// How large a JSON text is, measured without parsing it. A body is decoded only if it is within the limits.
 struct JSONExtent {
-    /// The deepest nesting that is decoded: AMQP's 32 levels of a field table, and the objects around such a table in
-    /// definitions. The time to decode a `JSONValue` grows with the square of its depth.
+    /// The deepest nesting that is decoded. It allows for the 32 levels of an AMQP field table, plus the objects around
+    /// such a table in a definitions file. A limit is needed because the time to decode a `JSONValue` grows with the
+    /// square of its depth.
     static let maxDepth = 40
 
     /// About how many values there are.
     private(set) var values = 0
-    /// The most arrays and objects that are open at a time.
+    /// The deepest nesting of arrays and objects.
     private(set) var depth = 0
 
     /// Measures UTF-8, which need not be valid JSON.

@@ -1,7 +1,8 @@
 /// Writes a value as JSON, straight into bytes. Foundation's encoder builds a tree first, which takes several times as
 /// long for the queues of a large broker.
 ///
-/// Containers do not say when they end. An open object or array is closed when the encoder around it continues.
+/// Swift's encoding containers do not signal when they are finished. So an open object or array is closed when the
+/// enclosing container writes its next item, or when the enclosing value ends.
 struct JSONWriter: Encoder {
     /// The JSON of a value. Throws for a number that JSON cannot represent, such as NaN.
     static func write(_ value: some Encodable) throws -> [UInt8] {

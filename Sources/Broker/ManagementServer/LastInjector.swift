@@ -1,10 +1,10 @@
 internal import Synchronization
 internal import WarrenManagementModel
 
-/// The user who has injected the last fault, for all management ports of a process.
+/// Remembers the user who injected the most recent fault. All management ports of a process share it.
 ///
-/// While all nodes of a cluster are paused, no node can say who the users are. The user who has paused them from this
-/// machine must still be able to resume them.
+/// While all nodes of a cluster are paused, no node can look up a user to check a login. The user who paused them from
+/// this machine must still be able to resume them.
 final class LastInjector: Sendable {
     private let last = Mutex<Account?>(nil)
 

@@ -49,9 +49,9 @@ extension ManagementAPI {
             autoDelete: body.autoDelete?.value ?? false, internal: body.internal?.value ?? false,
             arguments: body.arguments?.value ?? [:])
         if id.name.isReserved { return try await redeclare(builtIn: id, settings) }
-        let isKnown = try await exists { try await endpoint.bindings(.fromExchange(id)) }
+        let alreadyExists = try await exists { try await endpoint.bindings(.fromExchange(id)) }
         try await endpoint.declareExchange(vhost: id.vhost, name: id.name, settings: settings)
-        return isKnown ? .done : .created
+        return alreadyExists ? .done : .created
     }
 
     /// A built-in exchange, such as "amq.topic", may be redeclared with the same settings.
@@ -69,6 +69,7 @@ extension ManagementAPI {
     func deleteExchange(_ request: APIRequest) async throws -> APIReply {
         let id = try id(request)
         if id.name.isReserved {
+            // Called only to throw 404 if the exchange does not exist.
             _ = try await endpoint.bindings(.toExchange(id))
             throw APIFailure.reservedName
         }
@@ -181,7 +182,8 @@ extension ManagementAPI {
         )
     }
 
-    /// The bindings between the two ends that the path names; none if an end is missing. Ansible's module fails on a 404.
+    /// The bindings between the source and the destination that the path names. If either does not exist, the list is
+    /// empty, because Ansible's module fails on a 404.
     private func between(_ request: APIRequest) async throws -> [BindingInfo] {
         let (id, isQueue) = try destination(request)
         var source = try request.parameter("source")
@@ -206,7 +208,7 @@ extension ManagementAPI {
 }
 
 extension String {
-    /// Whether this name of an exchange belongs to the broker.
+    /// Whether this exchange name is reserved for the broker's built-in exchanges.
     fileprivate var isReserved: Bool { isEmpty || hasPrefix("amq.") }
 }
 
@@ -216,7 +218,7 @@ extension APIFailure {
 }
 
 extension [BindingInfo] {
-    /// With their `properties_key`, and in the order of RabbitMQ's lists.
+    /// The bindings with their `properties_key` set, sorted as RabbitMQ lists them.
     var listed: [BindingInfo] {
         map(\.named).sorted {
             ($0.vhost, $0.source, $0.destination, $0.routingKey, $0.propertiesKey ?? "")

@@ -15,7 +15,7 @@ extension ManagementAPI {
         }
     }
 
-    /// The check of RabbitMQ before 3.8.10: a node runs and has no alarm.
+    /// The legacy check from before RabbitMQ 3.8.10. It passes if the node is running and has no alarm.
     func checkNode(_ request: APIRequest) async throws -> APIReply {
         try await check { own in
             let node = try await node(named: request.parameters["name"] ?? own.name)
@@ -63,7 +63,8 @@ extension ManagementAPI {
 
     // MARK: Serving clients
 
-    /// A node serves all its virtual hosts or none.
+    /// Passes if the node is serving. A node serves either all of its virtual hosts or none, so a failure lists them
+    /// all.
     func checkVirtualHosts(_ request: APIRequest) async throws -> APIReply {
         try await check { own in
             guard !own.isServing else { return .ok() }
@@ -72,7 +73,8 @@ extension ManagementAPI {
         }
     }
 
-    /// Also the check of the metadata store: a node serves as soon as its metadata has caught up.
+    /// Passes if the node is serving. This also answers the metadata store checks, because a node serves as soon as its
+    /// metadata has caught up.
     func checkInService(_ request: APIRequest) async throws -> APIReply {
         try await check { $0.isServing ? .ok() : .notServing }
     }
@@ -154,8 +156,8 @@ extension ManagementAPI {
         }
     }
 
-    /// Fails if a quorum queue has no leader, or too few members online to keep it. The path may name a virtual host, and
-    /// an expression for the queues' names.
+    /// Fails if a quorum queue has no leader, or too few members online to keep one. The path may name a virtual host,
+    /// and a regular expression for the queues' names.
     func checkQuorumLeaders(_ request: APIRequest) async throws -> APIReply {
         let pattern = try request.parameters["pattern"].map { try NameExpression($0) }
         return try await check { _ in
@@ -169,7 +171,7 @@ extension ManagementAPI {
         }
     }
 
-    /// Runs a check. It fails too if the node does not answer, or refuses a step of the check.
+    /// Runs a health check. The check also fails if the node does not answer, or refuses one of the check's requests.
     private func check(_ judge: (_ own: NodeCondition) async throws -> Verdict) async throws -> APIReply {
         let verdict: Verdict
         do {

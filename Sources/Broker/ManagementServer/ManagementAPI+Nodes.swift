@@ -17,15 +17,15 @@ extension ManagementAPI {
         try .json(ServedNode(node: withProcess([try await node(named: try request.parameter("name"))])[0]))
     }
 
-    /// Reports only the total, because RabbitMQ's breakdown is specific to Erlang. A node that is down has no figure,
-    /// but still gets 200, because Telegraf would otherwise not record that it is down.
+    /// Reports only a node's total memory, because RabbitMQ's breakdown is specific to Erlang. For a node that is down,
+    /// the reply is an empty object with status 200, because Telegraf would otherwise not record that the node is down.
     func memory(_ request: APIRequest) async throws -> APIReply {
         let used = try await node(named: try request.parameter("name")).memUsed
         return try .json(used.map { ["memory": ["total": ["allocated": $0]]] } ?? [:])
     }
 
-    /// A node; throws 404 if there is none. Nagios' checks can only ask for "rabbit@HOST", so that name stands for the
-    /// answering node on the same host.
+    /// Returns the node with this name, or throws 404. Nagios checks can only ask for "rabbit@HOST", so that name is an
+    /// alias for the answering node if HOST is its host.
     func node(named name: String) async throws -> NodeInfo {
         let isAlias = name == "rabbit" + endpoint.address.drop { $0 != "@" }
         return try await endpoint.nodes().first { node in
@@ -37,7 +37,8 @@ extension ManagementAPI {
     /// The endpoint's own node. Throws 404 if it is in another process.
     func ownNode() throws(APIFailure) -> any NodeInspecting { try (endpoint as? any NodeInspecting).orNotFound() }
 
-    /// Adds the figures of the process to the running nodes. All nodes of a cluster share them.
+    /// Adds the process's statistics, such as its open files, to each running node. They are the same for all nodes,
+    /// because the nodes of a cluster share one process.
     func withProcess(_ nodes: [NodeInfo]) -> [NodeInfo] {
         guard endpoint is any NodeInspecting else { return nodes }
         let open = OpenFiles.count
@@ -76,14 +77,14 @@ extension ManagementAPI {
             })
     }
 
-    /// All features are always enabled.
+    /// Succeeds for any known feature flag without changing anything, because all of them are always enabled.
     func enableFeatureFlag(_ request: APIRequest) async throws -> APIReply {
         let name = try request.parameter("name")
         guard Self.features.contains(where: { $0.name == name }) else { throw APIFailure.bad("unsupported") }
         return .done
     }
 
-    /// The list of objects that Warren never has: extensions of web pages, federation links.
+    /// An empty list, for the kinds of object that Warren never has: web UI extensions and federation links.
     func emptyList(_ request: APIRequest) async throws -> APIReply { try .json([JSONValue]()) }
 }
 

@@ -19,14 +19,14 @@ extension ManagementAPI {
             throw APIFailure.noVhost
         }
         let policy = try policy(of: body, id)
-        let isKnown = try await find(id) != nil
+        let alreadyExists = try await find(id) != nil
         do throws(EndpointError) {
             try await endpoint.setPolicy(policy)
         } catch {
             if case .refused(_, let reason) = error { throw APIFailure.bad(reason.escapingMarkup) }
             throw error
         }
-        return isKnown ? .done : .created
+        return alreadyExists ? .done : .created
     }
 
     func clearPolicy(_ request: APIRequest) async throws -> APIReply {
@@ -73,7 +73,7 @@ extension ManagementAPI {
 }
 
 extension String {
-    /// Escapes HTML characters, as RabbitMQ does in the reasons of this resource (`escape_html_tags`).
+    /// The text with HTML characters escaped, as RabbitMQ does in its error reasons for policies (`escape_html_tags`).
     var escapingMarkup: String {
         reduce(into: "") { text, character in
             switch character {

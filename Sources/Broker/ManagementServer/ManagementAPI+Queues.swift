@@ -12,7 +12,8 @@ extension ManagementAPI {
         let vhost = try await vhostAsked(request)
         let isDescending = request.query["sort_reverse"] == "true"
         let field = request.query["sort"].map(QueueSortField.init(rawValue:)) ?? (isDescending ? nil : .vhost)
-        // The endpoint sorts by the usual fields, and then describes only the queues of the page.
+        // For a paged request that sorts by a common field, the endpoint sorts and describes only the queues on the
+        // page. Any other request needs the whole list.
         guard let paging = try Paging(request.query), let field else {
             return try .list(try await allQueues(vhost: vhost), request.query, name: \.name)
         }
@@ -23,7 +24,7 @@ extension ManagementAPI {
         return try paging.reply(try await endpoint.queues(wanted))
     }
 
-    /// The whole list, by vhost and name.
+    /// All queues, sorted by vhost and name.
     func allQueues(vhost: String?) async throws -> [QueueInfo] {
         try await endpoint.everyQueue(vhost: vhost).sorted(byID: \.id)
     }
@@ -50,13 +51,13 @@ extension ManagementAPI {
         let body = try request.json(QueueBody.self)
         try await find(vhost: id.vhost)
         if id.name.hasPrefix("amq.") { throw APIFailure.reservedName }
-        let isKnown = try await exists { try await endpoint.queue(vhost: id.vhost, name: id.name) }
+        let alreadyExists = try await exists { try await endpoint.queue(vhost: id.vhost, name: id.name) }
         var settings = QueueSettings(
             durable: body.durable?.value ?? false, autoDelete: body.autoDelete?.value ?? false,
             arguments: body.arguments?.value ?? [:])
         settings.node = body.node
         try await endpoint.declareQueue(vhost: id.vhost, name: id.name, settings: settings)
-        return isKnown ? .done : .created
+        return alreadyExists ? .done : .created
     }
 
     func deleteQueue(_ request: APIRequest) async throws -> APIReply {

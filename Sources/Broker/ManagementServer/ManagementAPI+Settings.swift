@@ -2,7 +2,7 @@ internal import WarrenManagementModel
 
 /// Limits, parameters, operator policies, the name of the cluster, and definitions.
 extension ManagementAPI {
-    /// Whether a setting is there. Throws `EndpointError.notFound` if its vhost is not.
+    /// Whether a setting exists. Throws `EndpointError.notFound` if its vhost does not exist.
     func has(_ id: Setting.ID) async throws -> Bool {
         try await endpoint.settings([id.kind], vhost: id.kind.isOfVhost ? id.vhost : nil, name: id.name)
             .contains { id.detail == nil || $0.id.detail == id.detail }
@@ -12,9 +12,9 @@ extension ManagementAPI {
     func set(_ setting: Setting) async throws -> APIReply {
         var id = setting.id
         id.detail = nil
-        let isKnown = try await has(id)
+        let alreadyExists = try await has(id)
         try await endpoint.set([setting])
-        return isKnown ? .done : .created
+        return alreadyExists ? .done : .created
     }
 
     /// Removes a setting; 404 if it is not there.
@@ -30,22 +30,23 @@ extension ManagementAPI {
         var tracing: Bool?
     }
 
-    /// The description and the tags are replaced. Tracing and the default queue type stay unless the body names them.
+    /// Creates or updates a vhost. Its description and tags are always replaced. Tracing and the default queue type
+    /// change only if the body includes them.
     func declareVhost(_ request: APIRequest) async throws -> APIReply {
         var vhost = try request.json(VhostMetadata.self)
         vhost.name = try request.parameter("vhost")
         let tracing = try request.json(TracingBody.self).tracing
-        let known = try await endpoint.settings([.vhost], vhost: nil, name: nil).vhosts.first {
+        let existing = try await endpoint.settings([.vhost], vhost: nil, name: nil).vhosts.first {
             $0.name.exact == vhost.name.exact
         }
-        vhost.defaultQueueType = vhost.defaultQueueType ?? known?.defaultQueueType
+        vhost.defaultQueueType = vhost.defaultQueueType ?? existing?.defaultQueueType
         var settings = [Setting.vhost(vhost)]
         // The user who creates a vhost may do everything in it, as in RabbitMQ.
-        if known == nil { settings.append(.permission(PermissionInfo(user: request.user, vhost: vhost.name))) }
+        if existing == nil { settings.append(.permission(PermissionInfo(user: request.user, vhost: vhost.name))) }
         if tracing == true { settings.append(.tracing(vhost: vhost.name)) }
         try await endpoint.set(settings)
         if tracing == false { try await endpoint.clear([Setting.ID(.tracing, vhost: vhost.name)]) }
-        return known == nil ? .created : .done
+        return existing == nil ? .created : .done
     }
 
     // MARK: Limits
@@ -117,7 +118,7 @@ extension ManagementAPI {
 
     // MARK: Parameters
 
-    /// The parameters with the component, the vhost and the name that the path has.
+    /// The runtime parameters that match the path's component, vhost and name, as far as the path has them.
     private func findParameters(_ request: APIRequest) async throws -> [ParameterInfo] {
         let component = request.parameters["component"]
         let name = request.parameters["name"]

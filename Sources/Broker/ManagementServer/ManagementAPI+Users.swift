@@ -2,7 +2,8 @@ internal import WarrenManagementModel
 
 /// `/api/users`, `/api/permissions` and `/api/topic-permissions`.
 extension ManagementAPI {
-    /// Stands for the hash of a password in answers. A script that reads a user and writes it back keeps the password.
+    /// The placeholder that replaces a password hash in replies. If a script reads a user and writes this placeholder
+    /// back, the password stays unchanged.
     private static let hidden = "(hidden)"
 
     func whoAmI(_ request: APIRequest) async throws -> APIReply {
@@ -10,7 +11,7 @@ extension ManagementAPI {
         return try .json(["name": .string(user.name), "tags": .array(user.tags.map(JSONValue.string))] as JSONValue)
     }
 
-    /// Says that logins need a password, and no OAuth server.
+    /// Reports that OAuth is not enabled, so logins need a password.
     func auth(_ request: APIRequest) async throws -> APIReply {
         try .json(
             ["enable_uaa": false, "uaa_client_id": "", "uaa_location": "", "oauth_enabled": false] as JSONValue)
@@ -18,7 +19,7 @@ extension ManagementAPI {
 
     // MARK: Users
 
-    /// The users without their hashes: only definitions hold those.
+    /// The users, with their password hashes hidden. Only exported definitions contain the hashes.
     private func shownUsers(named name: String? = nil) async throws -> [UserInfo] {
         try await endpoint.settings([.user, .userLimit], vhost: nil, name: name).users.map { user in
             var user = user
@@ -58,19 +59,21 @@ extension ManagementAPI {
         let name = try request.parameter("user")
         let body = try request.json(UserBody.self)
         guard let tags = body.tags?.tags else { throw APIFailure.bad("tags_not_present") }
-        let known = try await endpoint.settings([.user], vhost: nil, name: name).users.first
+        let existing = try await endpoint.settings([.user], vhost: nil, name: name).users.first
         var user = UserInfo(
             name: name, password: body.password, passwordHash: body.passwordHash ?? "",
             hashingAlgorithm: body.hashingAlgorithm, tags: tags)
         if user.passwordHash == Self.hidden, user.password != nil {
             user.passwordHash = ""
         } else if user.passwordHash == Self.hidden {
-            guard let known else { throw APIFailure.bad("this password_hash is hidden: take it from /api/definitions") }
-            user.passwordHash = known.passwordHash
-            user.hashingAlgorithm = known.hashingAlgorithm
+            guard let existing else {
+                throw APIFailure.bad("this password_hash is hidden: take it from /api/definitions")
+            }
+            user.passwordHash = existing.passwordHash
+            user.hashingAlgorithm = existing.hashingAlgorithm
         }
         try await endpoint.set([.user(user)])
-        return known == nil ? .created : .done
+        return existing == nil ? .created : .done
     }
 
     func deleteUser(_ request: APIRequest) async throws -> APIReply {
@@ -88,8 +91,8 @@ extension ManagementAPI {
 
     // MARK: Permissions
 
-    /// The settings of a kind for the user and the vhost that the path names, if it names them. Throws 404 if either does
-    /// not exist.
+    /// The settings of one kind, filtered by the path's user and vhost if it names them. Throws 404 if that user or
+    /// vhost does not exist.
     func settings(_ kind: Setting.Kind, of request: APIRequest) async throws -> [Setting] {
         let user = request.parameters["user"]
         if let user, try await !has(Setting.ID(.user, name: user)) { throw APIFailure.notFound }

@@ -7,7 +7,8 @@ internal import WarrenServerTLS
 /// RabbitMQ's management API over any endpoint: routes, shapes and status codes as RabbitMQ 3.10 has them
 /// (https://www.rabbitmq.com/docs/management, "HTTP API").
 struct ManagementAPI: Sendable {
-    /// While a request is answered, it acts for the request's user.
+    /// The endpoint that the routes query. While a request is being answered, it is restricted to the permissions of
+    /// that request's user.
     private(set) var endpoint: any ServedEndpoint
     /// The user whose request is being answered.
     private(set) var account: Account?
@@ -40,7 +41,8 @@ struct ManagementAPI: Sendable {
         }
     }
 
-    /// The API without the limits of the request's user. A health check must also judge queues that the user cannot see.
+    /// The API without the permission checks for the request's user. Health checks need this, because they must also
+    /// judge queues that the user cannot see.
     var unrestricted: ManagementAPI {
         var api = self
         api.endpoint = wholeEndpoint
@@ -58,7 +60,7 @@ struct ManagementAPI: Sendable {
             let parsed = try APIRequest(target: request.uri.string, reason: reason, client: client).orNotFound()
             let context = APIContext(source: .init(api: self, request: parsed, inviteBody: inviteBody))
             return try await middleware.handle(request, context: context) { request, context in
-                // A metrics port asks for no login.
+                // A metrics port requires no login, so it must serve nothing but `/metrics`.
                 guard context.account != nil || parsed.path.first == "metrics" else { throw APIFailure.notFound }
                 return try await Self.router.respond(to: request, context: context)
             }
@@ -140,7 +142,7 @@ struct ManagementAPI: Sendable {
 
     func closeConnectionsOfUser(_ request: APIRequest) async throws -> APIReply {
         for connection in try await connections(ofUser: try request.parameter("user")) {
-            // The client may have closed it since it was listed.
+            // Ignore "not found", because the client may have closed the connection since it was listed.
             _ = try await exists {
                 try await endpoint.closeConnection(
                     name: connection.name, reason: request.reason ?? "Closed via management plugin")
@@ -177,7 +179,7 @@ struct ManagementAPI: Sendable {
 
     // MARK: Lists
 
-    /// A list: bare, or the page that the query asks for.
+    /// Replies with a list: a plain array, or a single page if the query asks for one.
     func list<Item: Encodable & Sendable>(
         _ request: APIRequest, _ ask: @Sendable (ListRequest) async throws(EndpointError) -> Page<Item>,
         id: (Item) -> ObjectID
@@ -186,7 +188,7 @@ struct ManagementAPI: Sendable {
         return try .list(items.sorted(byID: id), request.query) { id($0).name }
     }
 
-    /// Fetches a whole list in one request, because each single page would take as long.
+    /// Fetches a whole list in one request, because fetching any single page would take just as long.
     func all<Item: Sendable>(
         _ ask: @Sendable (ListRequest) async throws(EndpointError) -> Page<Item>, vhost: String?
     ) async throws -> [Item] {
@@ -195,7 +197,7 @@ struct ManagementAPI: Sendable {
         return try await ask(whole).items
     }
 
-    /// The vhost that a list is asked for; nil for all. Throws 404 if there is none of this name.
+    /// The vhost that the path names, or nil if the request is for all vhosts. Throws 404 if the vhost does not exist.
     func vhostAsked(_ request: APIRequest) async throws -> String? {
         guard let vhost = request.parameters["vhost"] else { return nil }
         try await find(vhost: vhost)

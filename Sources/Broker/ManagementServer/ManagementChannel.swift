@@ -27,7 +27,8 @@ struct ManagementChannel: HTTPChannelHandler {
     let settings: ManagementSettings
     let tls: ServerTLS?
 
-    /// Fails and closes the connection if the process is short of file descriptors.
+    /// Sets up the pipeline of a new connection. Fails and closes the connection if the process is short of file
+    /// descriptors.
     func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<Value> {
         let prepared = channel.eventLoop.makeCompletedFuture { try prepare(channel) }
         prepared.whenFailure { _ in channel.close(promise: nil) }
@@ -62,14 +63,15 @@ struct ManagementChannel: HTTPChannelHandler {
     }
 
     private func answer(_ request: Request, _ writer: consuming ResponseWriter, on channel: any Channel) async throws {
-        // RFC 9110 §10.1.1. curl waits like this before a large body.
+        // A client may wait for "100 Continue" before it sends the body (RFC 9110 §10.1.1). curl does so for large
+        // bodies.
         let awaitsContinue = Atomic(request.headers[values: .expect].contains { $0.lowercased() == "100-continue" })
         var response = await api.respond(to: request, from: APIClient(channel)) {
             guard awaitsContinue.exchange(false, ordering: .relaxed) else { return }
             channel.writeAndFlush(HTTPResponsePart.head(HTTPResponse(status: .continue)), promise: nil)
         }
-        // A client that got no "100 Continue" may or may not send the body, so the start of its next request is
-        // unknown.
+        // A client that got no "100 Continue" may or may not send the body. The connection must then be closed, because
+        // it is unknown where the next request starts.
         let isOutOfStep = awaitsContinue.load(ordering: .relaxed)
         if isOutOfStep || request.headers[.connection] == "close" { response.headers[.connection] = "close" }
         response.headers[.date] = Self.date(time(nil))

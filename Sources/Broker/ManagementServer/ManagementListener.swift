@@ -25,7 +25,7 @@ package final class ManagementListener: Sendable {
     /// The server is used without Hummingbird's `Application`, whose date cache wakes an idle process every second.
     private let server: Server<ManagementChannel>
     private let running: Task<Void, any Error>
-    /// Takes the port off the overview's listeners.
+    /// Removes the port from the listeners that the overview shows.
     private let unlist: @Sendable () -> Void
 
     /// "HOST:PORT".
@@ -95,7 +95,8 @@ package final class ManagementListener: Sendable {
 }
 
 extension Logger {
-    /// For Hummingbird, whose lines must not reach the console's terminal. ``ManagementSettings`` reports to the log.
+    /// A logger that discards everything, so that Hummingbird's messages do not reach the console's terminal. Events
+    /// for the log are reported through the callbacks of ``ManagementSettings``.
     static let silent = Logger(label: "warren.management") { _ in SwiftLogNoOpLogHandler() }
 }
 

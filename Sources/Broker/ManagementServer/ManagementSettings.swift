@@ -2,7 +2,7 @@ package import WarrenServerTLS
 
 /// The host names, limits and callbacks of a management port.
 package struct ManagementSettings: Sendable {
-    /// Names of this machine that clients use besides "localhost" and its own.
+    /// Further names that clients may use for this machine, besides "localhost" and its host name.
     package var hostNames: [String]
     /// Called for each refused login, with the user name and the client's address.
     package var loginRefused: @Sendable (_ user: String, _ address: String) -> Void = { _, _ in }

@@ -4,7 +4,7 @@ internal import WarrenManagementModel
 struct Paging {
     let page: Int
     let size: Int
-    /// A part of the names that are asked for, or an expression for them; empty for all.
+    /// The name filter: a substring, or a regular expression if `usesRegex` is true. An empty filter matches all names.
     let name: String
     let usesRegex: Bool
 
@@ -43,8 +43,8 @@ struct Paging {
 }
 
 extension APIReply {
-    /// A list that may be asked for by pages: whole, or the page that the query asks for. `items` are in the default
-    /// order, which applies unless the query names another.
+    /// The reply for a list that supports paging: the page that the query asks for, or else the whole list. `items`
+    /// must be in the default order, which applies unless the query names another.
     static func list<Item: Encodable>(
         _ items: [Item], _ query: [String: String], name: (Item) -> String
     ) throws -> APIReply {

@@ -11,7 +11,7 @@ struct RequestedOrder {
         if field.isEmpty, !isReversed { return nil }
     }
 
-    /// The positions of the items in this order. Items with equal values keep their order, before it is reversed.
+    /// The indices of the items in the requested order. The sort is stable, and any reversal is applied after it.
     func positions(of items: [WrittenJSON]) -> [Int] {
         var positions = Array(items.indices)
         if !field.isEmpty {

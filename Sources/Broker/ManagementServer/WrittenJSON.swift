@@ -1,5 +1,5 @@
-/// A value in the output of ``JSONWriter``, which is valid and has no whitespace. It finds the parts of the value
-/// without parsing them, so that any answer can be sorted or cut to some columns.
+/// A JSON value as written by ``JSONWriter``, and therefore valid and free of whitespace. This type locates the value's
+/// items and fields without decoding them, so that any reply can be sorted or reduced to some columns.
 struct WrittenJSON {
     let bytes: ArraySlice<UInt8>
 

@@ -11,8 +11,8 @@ extension ASN1Node {
         return parts
     }
 
-    /// An object identifier with dots, such as "2.5.4.3" (X.690 §8.19). `ASN1ObjectIdentifier` has no room for the
-    /// UUID in an identifier below 2.25, and writes 2.999 as "26.39".
+    /// An object identifier in dotted form, such as "2.5.4.3" (X.690 §8.19). It is decoded here because
+    /// `ASN1ObjectIdentifier` cannot hold the 128-bit UUIDs under the arc 2.25, and prints 2.999 as "26.39".
     ///
     /// - Throws: `ASN1Error` for another type, and for a number of more than 128 bits.
     func objectIdentifier() throws -> String {

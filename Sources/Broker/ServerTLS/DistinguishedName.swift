@@ -33,8 +33,8 @@ struct DistinguishedName {
         }
     }
 
-    /// The name as in RFC 4514, the last part first: "CN=orders,O=Example". Where the RFC leaves a choice, the text is
-    /// that of RabbitMQ 3.10, so that its users keep their names.
+    /// The name as in RFC 4514, with the last part first: "CN=orders,O=Example". Where the RFC leaves a choice, this
+    /// follows RabbitMQ 3.10, so that a certificate maps to the same user name in both brokers.
     var text: String {
         parts.reversed().map { attributes in
             attributes.map { "\(Self.labels[$0.type] ?? $0.type)=\(Self.escaped($0.value))" }.joined(separator: "+")
@@ -48,7 +48,7 @@ struct DistinguishedName {
         return values.compactMap { $0 }.joined(separator: ",")
     }
 
-    /// Other types are written as numbers, even the street (2.5.4.9).
+    /// The labels of attribute types. Other types, including the street (2.5.4.9), are written as dotted numbers.
     private static let labels = [
         "2.5.4.3": "CN", "2.5.4.4": "SN", "2.5.4.5": "SERIALNUMBER", "2.5.4.6": "C", "2.5.4.7": "L", "2.5.4.8": "ST",
         "2.5.4.10": "O", "2.5.4.11": "OU", "2.5.4.12": "TITLE", "2.5.4.42": "GIVENNAME", "2.5.4.43": "INITIALS",
@@ -56,7 +56,7 @@ struct DistinguishedName {
         "0.9.2342.19200300.100.1.25": "DC", "1.2.840.113549.1.9.1": "EMAILADDRESS",
     ]
 
-    /// RFC 4514 §2.4. Without the escapes, a value could pass for several attributes.
+    /// Escapes a value as in RFC 4514 §2.4. Otherwise a value with a comma could be mistaken for several attributes.
     private static func escaped(_ value: ASN1Node) -> String {
         guard let text = value.text else { return "#" + value.encodedBytes.map(hex).joined() }
         let last = text.utf8.count - 1

@@ -3,8 +3,8 @@ internal import NIOSSL
 internal import NIOTLS
 internal import WarrenAuth
 
-/// Follows the TLS handler in the pipeline. It limits the time of the handshake, reports why a handshake failed, and
-/// tells the later handlers who the client is.
+/// The handler that comes after the TLS handler in the pipeline. It enforces a handshake timeout, reports why a
+/// handshake failed, and tells the later handlers who the client is.
 final class HandshakeWatch: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
@@ -17,7 +17,7 @@ final class HandshakeWatch: ChannelInboundHandler {
     private let refused: ServerTLS.Refused
     private var phase = Phase.shakingHands
     private var deadline: Scheduled<Void>?
-    /// Kept, because a closed socket no longer reports its peer's address.
+    /// The client's IP address. It is stored because a closed socket no longer reports it.
     private var address = "unknown"
 
     init(login: TLSOptions.Login, refused: @escaping ServerTLS.Refused) {
@@ -39,7 +39,7 @@ final class HandshakeWatch: ChannelInboundHandler {
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        // A refused client may have sent bytes right after its handshake.
+        // Drop any bytes that a refused client sent right after its handshake.
         if phase == .admitted { context.fireChannelRead(data) }
     }
 
@@ -59,7 +59,7 @@ final class HandshakeWatch: ChannelInboundHandler {
         if let certificate = try pipeline.nioSSL_peerCertificate() {
             let begin = Int(certificate.notValidBefore)
             let end = Int(certificate.notValidAfter)
-            // TLS does not verify the certificate again when a client resumes a session.
+            // Check the expiry here, because TLS does not verify the certificate again when a session is resumed.
             if end.isPast { return refuse("its certificate has expired at \(end.isoTime)", context) }
             let (issuer, subject) = try DistinguishedName.names(ofCertificate: certificate.toDERBytes())
             client.certificate = ClientTLS.Certificate(
@@ -97,7 +97,7 @@ final class HandshakeWatch: ChannelInboundHandler {
         deadline = nil
     }
 
-    /// BoringSSL's names of reasons, which SwiftNIO SSL gives only as text, with words for the operator.
+    /// Maps BoringSSL's error names to explanations for the operator. SwiftNIO SSL exposes these names only as text.
     private static let reasons: [(names: [String], text: String)] = [
         (
             ["WRONG_VERSION_NUMBER", "HTTP_REQUEST", "HTTPS_PROXY_REQUEST"],
@@ -127,7 +127,7 @@ final class HandshakeWatch: ChannelInboundHandler {
         let names = "\(error)".split(separator: "OPENSSL_internal:").dropFirst().map {
             $0.prefix { $0.isUppercase || $0.isNumber || $0 == "_" }
         }
-        let known = reasons.first { $0.names.contains { name in names.contains { $0.hasSuffix(name) } } }
-        return known?.text ?? "the TLS handshake failed (\(names.joined(separator: ", ")))"
+        let explanation = reasons.first { $0.names.contains { name in names.contains { $0.hasSuffix(name) } } }
+        return explanation?.text ?? "the TLS handshake failed (\(names.joined(separator: ", ")))"
     }
 }

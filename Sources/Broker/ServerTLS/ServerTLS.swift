@@ -32,8 +32,8 @@ package final class ServerTLS: Sendable {
     private let files: Mutex<TLSFiles>
     private let refused: Refused
 
-    /// Reads the files, and throws if one cannot be used. An expired certificate is accepted: clients of the other
-    /// ports need the server too.
+    /// Reads the files, and throws if one cannot be used. An expired certificate is accepted, so that the server still
+    /// starts for clients of its unencrypted ports.
     package init(_ options: TLSOptions, refused: @escaping Refused = { _, _ in }) throws(TLSFileError) {
         self.options = options
         self.refused = refused
@@ -63,15 +63,15 @@ package final class ServerTLS: Sendable {
 }
 
 extension ChannelHandlerContext {
-    /// Closes the socket at once, without the `close_notify` of TLS, as the end of a process does.
+    /// Closes the socket at once without sending TLS's `close_notify`, as if the process had exited.
     package func closeBeneathTLS() {
-        // A context passes a close to the handlers before its own. A plain connection has no TLS handler.
+        // Closing from the TLS handler's context bypasses that handler. A plain connection has no TLS handler.
         let tls = try? pipeline.syncOperations.context(handlerType: NIOSSLServerHandler.self)
         (tls ?? self).close(promise: nil)
     }
 }
 
-/// Seconds since 1970.
+/// Helpers for timestamps in seconds since 1970.
 extension Int {
     var isoTime: String { Date(timeIntervalSince1970: Double(self)).formatted(.iso8601) }
     var isPast: Bool { Double(self) < Date().timeIntervalSince1970 }

@@ -12,11 +12,12 @@ package struct TLSFileError: Error, Hashable, CustomStringConvertible {
 
 /// The contents of the files of ``TLSOptions`` at one moment, checked and ready for connections.
 struct TLSFiles: Sendable {
-    /// The maximum size of a file. All public authorities together take a quarter of a MiB.
+    /// The maximum size of a file. For comparison, a bundle of all public certificate authorities takes 0.25 MiB.
     static let maxBytes = 4 << 20
     /// For TLS 1.2: only suites with forward secrecy and authenticated encryption (RFC 9325 §4.2).
     private static let cipherSuites = "ECDH+AESGCM:ECDH+CHACHA20"
-    /// How long a close waits for the client's `close_notify`. It need not wait at all (RFC 8446 §6.1).
+    /// How long a close waits for the client's `close_notify`. The wait is short because it is optional (RFC 8446
+    /// §6.1).
     private static let closeWait = TimeAmount.milliseconds(500)
 
     let context: NIOSSLContext
@@ -35,7 +36,7 @@ struct TLSFiles: Sendable {
             authorities = try Self.certificates(in: clients.authorities, "authorities")
             configuration.certificateVerification =
                 clients.needCertificate ? .noHostnameVerification : .optionalVerification
-            // A client with several certificates chooses by these names.
+            // Send the names of the trusted authorities, so that a client with several certificates can pick one.
             configuration.sendCANameList = true
         }
         // Never trust the system's authorities, because they sign certificates for anybody.
@@ -55,7 +56,7 @@ struct TLSFiles: Sendable {
             certificates: chain.map { Int($0.notValidAfter) }, authorities: authorities.map { Int($0.notValidAfter) })
     }
 
-    /// At least one certificate.
+    /// Reads the certificates in a PEM file, and throws if there are none. `role` names the file in errors.
     private static func certificates(in path: String, _ role: String) throws(TLSFileError) -> [NIOSSLCertificate] {
         let bytes = try read(path, role)
         do {
@@ -97,7 +98,7 @@ struct TLSFiles: Sendable {
         return Array(line)
     }
 
-    /// The bytes of a file, at least one.
+    /// Reads a file, and throws if it is empty or too large. `role` names the file in errors.
     private static func read(_ path: String, _ role: String) throws(TLSFileError) -> [UInt8] {
         func failure(_ reason: String) -> TLSFileError { TLSFileError("the \(role) file \(path) \(reason)") }
         // Without O_NONBLOCK, opening a pipe would wait for its writer.

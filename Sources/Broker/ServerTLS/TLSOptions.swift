@@ -6,7 +6,7 @@ package struct TLSOptions: Sendable {
         case distinguishedName
         /// The common name of the subject, such as "orders". Several are joined by commas.
         case commonName
-        /// No part: clients with a certificate need a password too.
+        /// The certificate does not name a user, so clients with a certificate need a password too.
         case off
     }
 
@@ -33,7 +33,7 @@ package struct TLSOptions: Sendable {
     package var key: String
     /// The file whose first line is the passphrase of an encrypted key.
     package var passphraseFile: String?
-    /// Nil: clients are not asked for a certificate.
+    /// The requirements for client certificates; nil if clients are not asked for a certificate.
     package var clients: Clients?
 
     /// Names the files; ``ServerTLS`` reads them.

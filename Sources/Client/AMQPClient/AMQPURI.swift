@@ -48,7 +48,7 @@ package struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
     package var hasExternalLogin = false
     /// The proxy to connect through, as `ProxyRules` has chosen it for the host; nil for a direct connection.
     package var proxy: ProxyServer?
-    /// Asked before each connection is opened, and for fresh tokens while it lasts.
+    /// Callbacks that can prevent a connection from being opened, and that supply fresh tokens while it is open.
     package var hooks: ConnectionHooks?
 
     package init(host: String, port: Int, user: String, password: String, virtualHost: String = "/", tls: TLS? = nil) {

@@ -15,7 +15,7 @@ package final class ClientChannel: @unchecked Sendable {
     private var waiting = CircularBuffer<Reply>()
     private var endReason: ClientError?
     private var content: PartialContent?
-    /// Exchange and routing key of `content`, and its header. The memory is reused for the next message.
+    /// The encoded exchange and routing key of the message being received. This buffer and `header` are reused.
     private var address: [UInt8] = []
     private var header: [UInt8] = []
 
@@ -104,8 +104,8 @@ package final class ClientChannel: @unchecked Sendable {
         eventLoop.scheduleTask(in: .nanoseconds(Int64(clamping: delay))) { [self] in work(self) }
     }
 
-    /// Runs work on the loop at the next multiple of an interval. Clients with the same interval then wake up together,
-    /// so a node can store their messages with a single sync.
+    /// Runs work on the loop when the uptime reaches the next multiple of `interval`. Publishers with the same interval
+    /// then wake up together, so the broker can store their messages with a single disk sync.
     package func onBeat(of interval: Duration, _ work: @escaping @Sendable (ClientChannel) -> Void) {
         let length = UInt64(TimeAmount(interval).nanoseconds)
         let beat = NIODeadline.uptimeNanoseconds((NIODeadline.now().uptimeNanoseconds / length + 1) * length)
@@ -163,8 +163,8 @@ package final class ClientChannel: @unchecked Sendable {
         wire.flushSoon()
     }
 
-    /// Publishes a message with its own properties instead of the template's, as
-    /// ``AMQP/ContentHeader/rewriteProperties(of:into:_:)`` writes them.
+    /// Publishes a message with its own properties instead of the template's. `properties` must be encoded as by
+    /// ``AMQP/ContentHeader/rewriteProperties(of:into:_:)``.
     package func publish(_ template: PublishTemplate, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer)
     {
         eventLoop.assertInEventLoop()
@@ -209,6 +209,7 @@ package final class ClientChannel: @unchecked Sendable {
                 wire.end(.protocolViolation("a method that cannot be read"))
             }
         case .header:
+            // A content header starts with the class and the weight (2 bytes each), and the body size (8 bytes).
             guard frame.payload.count >= 12, content != nil else { return }
             header.removeAll(keepingCapacity: true)
             header.append(contentsOf: frame.payload)
@@ -227,14 +228,14 @@ package final class ClientChannel: @unchecked Sendable {
         _ = try reader.readUInt32()
         let tag = try reader.readUInt64()
         let isRedelivered = try reader.readUInt8() != 0
-        var rest = reader
+        var addressReader = reader
         let exchange = try reader.readShortBytes()
         let key = try reader.readShortBytes()
         let method = BasicGetOK(
             deliveryTag: tag, redelivered: isRedelivered, exchange: String(decoding: exchange, as: UTF8.self),
             routingKey: String(decoding: key, as: UTF8.self), messageCount: try reader.readUInt32())
         content = PartialContent(tag: tag, isRedelivered: isRedelivered)
-        keepAddress(rest.readRest())
+        keepAddress(addressReader.readRest())
         return .basicGetOK(method)
     }
 
@@ -277,11 +278,12 @@ package final class ClientChannel: @unchecked Sendable {
     private func receiveBody(_ payload: UnsafeRawBufferPointer) {
         guard let expected = content?.expected, let received = content?.received else { return }
         if received == 0 {
+            // A body that fits into one frame is delivered without copying.
             if UInt64(payload.count) == expected { return deliver(payload) }
             content?.body.reserveCapacity(min(Int(min(expected, Self.maxReservedBytes)), keptBodyBytes))
         }
-        let room = max(0, keptBodyBytes - (content?.body.count ?? 0))
-        content?.body.append(contentsOf: UnsafeRawBufferPointer(rebasing: payload.prefix(room)))
+        let bytesToKeep = max(0, keptBodyBytes - (content?.body.count ?? 0))
+        content?.body.append(contentsOf: UnsafeRawBufferPointer(rebasing: payload.prefix(bytesToKeep)))
         content?.received += UInt64(payload.count)
         guard let whole = content, whole.received >= expected else { return }
         whole.body.withUnsafeBytes { deliver($0) }

@@ -3,7 +3,7 @@ internal import NIOPosix
 package import WarrenAMQP
 internal import WarrenProxy
 
-/// A connection to a broker, for drills, load and tests: small and fast, not a general client.
+/// A connection to a broker, for drills, load generation and tests. It is small and fast, but not a general client.
 ///
 /// Calls that wait for the broker are `async`. Publishing, acknowledging and the callbacks of a channel happen on the
 /// connection's event loop, so that a message costs no hop between threads.
@@ -38,7 +38,7 @@ package final class ClientConnection: Sendable {
         if let token = await uri.hooks?.token?() { current.password = token }
         let uri = current
         let loop = (group ?? MultiThreadedEventLoopGroup.singleton).next()
-        // Unreadable TLS files fail before anything is connected.
+        // Create a handler and discard it, so that unreadable TLS files throw before a socket is opened.
         if let tls = uri.tls { _ = try tls.handler(host: uri.host, isProxied: uri.proxy != nil) }
         let wire = ClientWire(eventLoop: loop, uri: uri, heartbeatSeconds: heartbeatSeconds, greeting: greeting)
         do {
@@ -86,8 +86,9 @@ package final class ClientConnection: Sendable {
     /// The time between two checks for a new token.
     private static let tokenCheckInterval: Duration = .seconds(1)
 
-    /// Sends each new token to the broker until the connection ends. RabbitMQ closes a connection whose token has expired,
-    /// and counts that as a failed delivery of every message that it holds (RabbitMQ, "OAuth 2.0": token expiration).
+    /// Sends each new token to the broker until the connection ends. RabbitMQ closes a connection whose token has
+    /// expired, and counts that as a failed delivery of every message that the connection holds (RabbitMQ, "OAuth 2.0":
+    /// token expiration).
     private func renew(_ first: String, with token: @escaping @Sendable () async -> String?) {
         let renewal = Task { [wire] in
             var sent = first
@@ -116,7 +117,7 @@ package final class ClientConnection: Sendable {
         await onLoop { [wire] in wire.close() }
         // During a memory alarm, RabbitMQ does not read from connections that publish, so it may never answer.
         let limit = eventLoop.scheduleTask(in: Self.closePatience) { [channel] in channel.close(promise: nil) }
-        // The caller wanted the close, so an error of the connection does not matter.
+        // The connection is being closed anyway, so its errors do not matter.
         _ = try? await channel.closeFuture.get()
         limit.cancel()
     }

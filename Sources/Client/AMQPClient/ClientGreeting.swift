@@ -2,7 +2,7 @@
 package struct ClientGreeting: Sendable {
     /// The name under which the broker lists the connection (RabbitMQ, "Connections": client-provided name).
     let connectionName: String?
-    /// Whether to log in at a broker that announces this cluster name. Otherwise the password is not sent.
+    /// Decides from the cluster name that the broker announces whether to log in. If not, the password is never sent.
     let acceptsCluster: @Sendable (String) -> Bool
 
     /// By default the connection has no name, and logs in at any broker.

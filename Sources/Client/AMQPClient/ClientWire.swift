@@ -129,6 +129,7 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
             // If this event loop itself was stalled, received bytes may still be unread.
             if now - checkedAt > half * 2 || !isReading { heardAt = now }
             checkedAt = now
+            // Four half intervals are the two heartbeat intervals that the broker may be silent.
             if now - heardAt > half * 4 { return end(.unreachable("\(uri): missed heartbeats")) }
             if !hasSent {
                 outbound.writeHeartbeat()
@@ -142,20 +143,20 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
         eventLoop.assertInEventLoop()
         if heartbeatSeconds > 0 { heardAt = .now() }
         var bytes = unwrapInboundIn(data)
-        if var kept = rest {
+        if var buffered = rest {
             rest = nil
-            // Otherwise the buffer keeps all that was ever received, because reads seldom end with a frame.
-            kept.discardReadBytes()
-            kept.writeBuffer(&bytes)
-            bytes = kept
+            // Discard the bytes already parsed. Reads seldom end at a frame boundary, so the buffer would keep growing.
+            buffered.discardReadBytes()
+            buffered.writeBuffer(&bytes)
+            bytes = buffered
         }
         var failure: ClientError?
         let used = bytes.withUnsafeReadableBytes { received -> Int in
             var used = 0
             while used < received.count {
                 do throws(FrameError) {
-                    let behind = UnsafeRawBufferPointer(rebasing: received[used...])
-                    guard let frame = try FrameParser.next(behind, maxFrameSize: Self.maxFrameSize) else { break }
+                    let unparsed = UnsafeRawBufferPointer(rebasing: received[used...])
+                    guard let frame = try FrameParser.next(unparsed, maxFrameSize: Self.maxFrameSize) else { break }
                     receive(frame)
                     used += frame.byteCount
                 } catch {

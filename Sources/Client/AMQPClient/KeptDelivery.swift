@@ -16,8 +16,8 @@ package struct KeptDelivery: Sendable {
         body = Array(delivery.message.body)
     }
 
-    /// A delivery made from a saved or listed message. `header` is the payload of a content header. The exchange and the
-    /// routing key are cut to 255 bytes each.
+    /// A delivery made from a saved or listed message. `header` is the payload of a content header. The exchange and
+    /// the routing key are cut to 255 bytes each.
     package init(tag: UInt64, exchange: String, routingKey: [UInt8], header: [UInt8], body: [UInt8]) {
         self.tag = tag
         isRedelivered = false

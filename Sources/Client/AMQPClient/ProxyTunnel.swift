@@ -8,13 +8,13 @@ final class ProxyTunnel: ChannelInboundHandler, RemovableChannelHandler {
     typealias InboundIn = HTTPClientResponsePart
     typealias OutboundOut = HTTPClientRequestPart
 
-    /// The proxy first resolves the broker's name, and then connects.
+    /// Twice the usual connect timeout, because the proxy must first resolve the broker's name and then connect.
     private static let timeout = ClientConnection.connectTimeout * 2
 
     private let proxy: ProxyServer
     private let host: HostName
     private let port: Int
-    /// Nil after the first failure.
+    /// Reports why the tunnel could not be opened. It is set to nil when called, so only the first failure is reported.
     private var onFailure: ((ProxyServer.Failure) -> Void)?
     private var timer: Scheduled<Void>?
     /// The handlers that speak the proxy's protocol.

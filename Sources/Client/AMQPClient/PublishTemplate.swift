@@ -20,10 +20,11 @@ package struct PublishTemplate: Sendable {
         header = Array(writer.bytes)
     }
 
-    /// Mandatory messages with properties of their own, and a routing key of at most 255 bytes that need not be UTF-8.
+    /// A template for mandatory messages whose properties are supplied with each publish. The routing key is cut to 255
+    /// bytes, and need not be UTF-8.
     package init(exchange: String, key: [UInt8]) {
         let template = PublishTemplate(exchange: exchange, routingKey: "", mandatory: true)
-        // The method ends with the empty key and the flags.
+        // The last two bytes of the encoded method are the empty routing key and the flags. Replace the key.
         method =
             template.method.dropLast(2) + [UInt8(clamping: key.count)] + key.prefix(255) + template.method.suffix(1)
         header = template.header

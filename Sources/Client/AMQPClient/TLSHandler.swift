@@ -7,6 +7,7 @@ extension AMQPURI.TLS {
     /// used.
     func handler(host: String, isProxied: Bool) throws(ClientError) -> NIOSSLClientHandler {
         var configuration = TLSConfiguration.makeClientConfiguration()
+        // The socket's peer is the proxy, so the broker's host name is verified by the callback below instead.
         if isProxied { configuration.certificateVerification = .noHostnameVerification }
         if !verifies { configuration.certificateVerification = .none }
         if let authorities {

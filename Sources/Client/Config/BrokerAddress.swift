@@ -14,7 +14,7 @@ package struct BrokerAddress: Hashable, Sendable {
     package let name: String
     /// Whether the user has written the scheme.
     package let isWhole: Bool
-    /// Whether ``urls`` lacks plain HTTP, because the password would cross the network.
+    /// Whether plain HTTP was left out of ``urls``, because it would send the password unencrypted over the network.
     package let lacksPlainHTTP: Bool
 }
 
@@ -64,6 +64,7 @@ extension BrokerAddress {
             guard !rest.dropFirst(authority.count).contains("@") else {
                 throw Invalid(description: "the login in this URL cannot be read; leave it out, and use --user")
             }
+            // Called only to throw if the host or the port is invalid.
             _ = try Self.split(Self.withoutLogin(authority))
             self.init(url: text)
             return
@@ -95,17 +96,17 @@ extension BrokerAddress {
             name: String(authority), isWhole: false, lacksPlainHTTP: !isLoopback && !allowsInsecure)
     }
 
-    /// Whether the address is an `http` URL of another machine.
+    /// Whether the password would cross the network unencrypted, because this is an `http` URL of another machine.
     package var showsPassword: Bool {
         guard isWhole, let parts = URLComponents(string: urls[0]) else { return false }
         return parts.scheme?.lowercased() == "http" && !HostName(parts.host ?? "").isLoopback
     }
 
-    /// The URL of this node, given the URL at which another node of the cluster has answered.
+    /// Picks from ``urls`` the one whose scheme and port best match `other`, the working URL of another cluster node.
     package func url(like other: String) -> String {
-        let known = URLComponents(string: other)
-        let alike = urls.filter { URLComponents(string: $0)?.scheme == known?.scheme }
-        return alike.first { URLComponents(string: $0)?.port == known?.port } ?? alike.first ?? urls[0]
+        let working = URLComponents(string: other)
+        let sameScheme = urls.filter { URLComponents(string: $0)?.scheme == working?.scheme }
+        return sameScheme.first { URLComponents(string: $0)?.port == working?.port } ?? sameScheme.first ?? urls[0]
     }
 
     private static func withoutLogin(_ text: Substring) -> Substring {

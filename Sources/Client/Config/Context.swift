@@ -10,9 +10,9 @@ package struct Context: Hashable, Sendable {
     package var amqpURLs: [String] = []
     /// URLs of the Prometheus endpoints of the nodes, or only "off"; if empty, the broker's listeners are used.
     package var metricsURLs: [String] = []
-    /// The user's name; `nil` leaves the choice to the environment.
+    /// The user's name; `nil` to take it from the environment.
     package var user: String?
-    /// Where the password comes from; `nil` leaves the choice to the environment.
+    /// Where the password comes from; `nil` to take it from the environment.
     package var password: PasswordSource?
     /// Where a token comes from, which replaces user and password.
     package var token: PasswordSource?
@@ -22,11 +22,11 @@ package struct Context: Hashable, Sendable {
     package var certificate: String?
     /// The PEM file of that certificate's private key.
     package var key: String?
-    /// The colour that marks the name.
+    /// The colour in which the context's name is shown.
     package var color: ContextColor?
     /// The vhost to list first; `nil` means all.
     package var vhost: String?
-    /// Whether every change of the broker is refused.
+    /// Whether Warren refuses all actions that would change something on the broker.
     package var isReadOnly: Bool
     /// Whether the context opens locked; `nil` locks a broker on another machine.
     package var isLocked: Bool?
@@ -48,7 +48,8 @@ package struct Context: Hashable, Sendable {
     package var proxies = ProxyRules.environment
     /// The command that opens the ``Tunnel``: program and arguments, or a single text for a shell; empty for none.
     package var tunnelCommand: [String] = []
-    /// The variables with the passwords and tokens of all contexts. The tunnel's command does not get them.
+    /// The environment variables that hold the passwords and tokens of any context. They are hidden from the tunnel
+    /// command.
     var secretVariables = Notify().secretVariables
 }
 
@@ -77,7 +78,7 @@ extension PasswordSource: CustomStringConvertible, CustomDebugStringConvertible,
     func words(_ secret: Secret) -> String {
         switch self {
         case .file(let path): "\(secret.rawValue)_file \(path)"
-        // A line for a shell may contain a secret among its arguments.
+        // Show only the program's name, because the arguments may contain a secret.
         case .command(let words): "\(secret.rawValue)_command \(words.first?.prefix { !$0.isWhitespace } ?? "")"
         case .environment(let name): "\(secret.rawValue)_env \(name)"
         case .plain: "\(secret.rawValue) ***"

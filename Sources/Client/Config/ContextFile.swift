@@ -40,7 +40,7 @@ package struct ContextFile: Sendable {
     /// The path of the file, which errors mention.
     package let file: String
 
-    /// The number is limited because the list of contexts polls all of them at once, each over its own connections.
+    /// The maximum number of contexts. The context list polls all of them at once, each over its own connections.
     private static let maxContexts = 200
 
     private static let fields = [

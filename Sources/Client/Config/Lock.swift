@@ -10,7 +10,7 @@ package struct Lock: Hashable, Sendable {
 
     /// The name that `:unlock` requires: the context's name, or the endpoint's host.
     package let name: String
-    /// Whether there is a lock at all.
+    /// False for an endpoint that is never locked.
     private let closes: Bool
     private var openUntil: Duration?
 

@@ -14,7 +14,7 @@ package struct Login: Hashable, Sendable, CustomStringConvertible, CustomReflect
     package var customMirror: Mirror { Mirror(self, children: ["user": user]) }
 }
 
-/// A user is named, and no source has a password.
+/// The error for a user name that was given without any password.
 package struct PasswordMissing: Error, CustomStringConvertible {
     package let user: String
 

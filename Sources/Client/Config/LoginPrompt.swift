@@ -1,6 +1,6 @@
 import Foundation
 
-/// Asks for a login at the terminal, while no screen is open. The questions go to standard error.
+/// Prompts for a login at the terminal, while the full-screen console is not open. Prompts go to standard error.
 package enum LoginPrompt {
     /// Whether there is a terminal to ask at. Standard output may still be a pipe.
     package static var isAvailable: Bool { isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1 }
@@ -11,7 +11,7 @@ package enum LoginPrompt {
     /// Asks for the password, and first for the user unless `user` names one. Returns nil for ctrl-d, and if the echo
     /// cannot be switched off.
     package static func ask(user: String?, at place: String) async -> Login? {
-        // The threads of Swift's tasks must not be blocked.
+        // Reading blocks, so use a separate thread instead of Swift's cooperative thread pool.
         await withCheckedContinuation { continuation in
             Thread.detachNewThread { continuation.resume(returning: read(user: user, at: place)) }
         }
@@ -26,7 +26,8 @@ package enum LoginPrompt {
         return withoutEcho { line(after: "Password for \(user) at \(place): ") }.map { Login(user: user, password: $0) }
     }
 
-    /// Reads byte by byte: a buffer would take keys that are meant for the console.
+    /// Prints the question and reads a line. It reads byte by byte, because buffering would consume later keystrokes
+    /// that are meant for the console.
     private static func line(after question: String) -> String? {
         FileHandle.standardError.write(Data(question.withoutControls.utf8))
         var bytes = [UInt8]()
@@ -46,7 +47,7 @@ package enum LoginPrompt {
     private static func withoutEcho(_ read: () -> String?) -> String? {
         guard tcgetattr(STDIN_FILENO, &original) == 0 else { return nil }
         // A signal that ends the program must not leave the shell without echo.
-        let former = [SIGINT, SIGTERM, SIGHUP, SIGQUIT].map { number in
+        let previousHandlers = [SIGINT, SIGTERM, SIGHUP, SIGQUIT].map { number in
             let handler = signal(number) { number in
                 tcsetattr(STDIN_FILENO, TCSAFLUSH, &LoginPrompt.original)
                 signal(number, SIG_DFL)
@@ -56,14 +57,14 @@ package enum LoginPrompt {
         }
         defer {
             tcsetattr(STDIN_FILENO, TCSANOW, &original)
-            for (number, handler) in former { signal(number, handler) }
+            for (number, handler) in previousHandlers { signal(number, handler) }
         }
         var silent = original
         silent.c_lflag = silent.c_lflag & ~tcflag_t(ECHO) | tcflag_t(ECHONL)
         // Disable ctrl-z, because after `fg` the shell would have switched the echo on again.
         let noKey = UInt8(truncatingIfNeeded: fpathconf(STDIN_FILENO, Int32(_PC_VDISABLE)))
         withUnsafeMutableBytes(of: &silent.c_cc) { $0[Int(VSUSP)] = noKey }
-        // Keys that were typed ahead have been echoed, so they are dropped.
+        // `TCSAFLUSH` discards input that was typed ahead, because that input has already been echoed.
         return tcsetattr(STDIN_FILENO, TCSAFLUSH, &silent) == 0 ? read() : nil
     }
 }

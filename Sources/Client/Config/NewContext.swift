@@ -33,7 +33,7 @@ package struct NewContext: Hashable, Sendable {
         guard let named = YAMLFile.folder(environment)?.appending(path: "config.yaml") else {
             throw FileError(reason: "there is no directory for config.yaml; set HOME")
         }
-        // The file may be a link into a repository of dotfiles.
+        // Follow symbolic links, so that a link into a dotfiles repository is not replaced by a regular file.
         let file = named.resolvingSymlinksInPath()
         let path = file.path(percentEncoded: false)
         let mode = (try? FileManager.default.attributesOfItem(atPath: path))?[.posixPermissions] as? Int
@@ -73,11 +73,11 @@ package struct NewContext: Hashable, Sendable {
         if all.last == "" { all.removeLast() }
         let sections = root.map(Array.init) ?? []
         let margin = (sections.first?.key.mark?.column ?? 1) - 1
-        guard let place = sections.firstIndex(where: { $0.key.string == "contexts" }) else {
+        guard let contextsIndex = sections.firstIndex(where: { $0.key.string == "contexts" }) else {
             all += [String(repeating: " ", count: margin) + "contexts:"] + lines(indent: margin + 2)
             return all.joined(separator: newline) + newline
         }
-        let list = sections[place].value
+        let list = sections[contextsIndex].value
         if let mark = list.mapping == nil ? nil : list.mark, all.indices.contains(mark.line - 1) {
             // The contexts may be written as a flow mapping, in braces.
             let line = all[mark.line - 1].unicodeScalars
@@ -89,8 +89,9 @@ package struct NewContext: Hashable, Sendable {
                 return all.joined(separator: newline) + newline
             }
         }
-        // Blank lines and comments at the margin belong to the next section.
-        var end = min(all.count, sections.dropFirst(place + 1).first?.key.mark.map { $0.line - 1 } ?? all.count)
+        // Insert after the last context, but before blank lines and unindented comments, which belong to the next
+        // section.
+        var end = min(all.count, sections.dropFirst(contextsIndex + 1).first?.key.mark.map { $0.line - 1 } ?? all.count)
         while end > 0, all[end - 1].allSatisfy(\.isWhitespace) || all[end - 1].dropFirst(margin).hasPrefix("#") {
             end -= 1
         }

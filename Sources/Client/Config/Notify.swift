@@ -16,7 +16,7 @@ package struct Notify: Hashable, Sendable {
     /// After this time the command is killed.
     package var timeout: Duration = .seconds(10)
 
-    /// The variables that hold logins. The command does not get them.
+    /// The environment variables that hold passwords or tokens. They are hidden from the command.
     package var secretVariables: Set<String> = ["WARREN_PASSWORD"]
 
     /// The default, which only rings the bell.

@@ -33,7 +33,8 @@ extension PasswordSource {
         try await read(secret, environment: environment, within: limit, hasTerminal: true)
     }
 
-    /// Reads the password while a screen is open. A command gets no terminal, and is killed after 30 seconds.
+    /// Reads the password while the console is using the terminal. A command gets no terminal, and is killed after 30
+    /// seconds.
     ///
     /// - Throws: If the source fails, or gives no line of text.
     package func readInBackground(
@@ -64,7 +65,7 @@ extension PasswordSource {
             guard let password = environment[name], !password.isEmpty else { throw error(secret, "it is not set") }
             return password
         case .file(let path):
-            // The file may be a named pipe, and the threads of Swift's tasks must not be blocked.
+            // Reading blocks if the file is a named pipe, so use a thread outside Swift's cooperative pool.
             let result: Result<String, PasswordError> = await withCheckedContinuation { continuation in
                 Thread.detachNewThread {
                     continuation.resume(

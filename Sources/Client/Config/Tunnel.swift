@@ -36,7 +36,7 @@ package final class Tunnel: Sendable {
 
     private let command: UserCommand
 
-    /// The ports that the command must open, and all that the context expects behind the tunnel.
+    /// The tunnel's local ports. `all` must be free before the command starts, and it must open one of `awaited`.
     private let ports: (awaited: [LocalPort], all: [LocalPort])
     private let listener = Mutex<(@Sendable (Event) -> Void)?>(nil)
     /// The last run of the command that opened the port.
@@ -47,7 +47,8 @@ package final class Tunnel: Sendable {
         ports = context.tunnelPorts
     }
 
-    /// Starts the tunnel of a context unless it runs already, and waits for its port. Returns nil if the context has none.
+    /// Starts the tunnel of a context unless it is already running, and waits for its port to open. Returns nil if the
+    /// context has no tunnel.
     ///
     /// - Throws: If a port is taken, or the command ends or opens no port in time. The next call tries again.
     package static func open(_ context: Context) async throws(Failure) -> Tunnel? {
@@ -104,7 +105,8 @@ package final class Tunnel: Sendable {
     }
 
     private func start() async throws(Failure) -> TunnelProcess {
-        // Otherwise the password would go to the other program, and the console would show it under this context's name.
+        // If another program already listens on a port, it would receive the password, and the console would show its
+        // data under this context's name.
         if let taken = ports.all.first(where: \.isOpen) {
             throw Failure(
                 description: "the tunnel's port \(taken) is in use; stop the program that listens there, or choose "
@@ -150,10 +152,10 @@ private final class TunnelProcess: Sendable {
     /// How long the commands may take to end when this process exits.
     private static let exitTimeout: Duration = .seconds(1)
 
-    /// The process groups that run.
+    /// The process group IDs of the running tunnel commands.
     private static let groups = Mutex<Set<Int32>>([])
-    /// Makes `exit` wait for the commands to end. The watchdog alone would need a moment, and in a script the next run
-    /// of `warren` would find the port in use.
+    /// Registers an exit handler, on first use, that waits for the commands to end. The watchdog alone ends them a
+    /// moment later, so the next run of `warren` in a script would find the port in use.
     private static let endsAtExit: Void = { atexit { TunnelProcess.endAll() } }()
 
     private let state = State()
@@ -200,12 +202,12 @@ private final class TunnelProcess: Sendable {
             groups.withLock { _ = $0.insert(execution.processIdentifier.value) }
         }
         state.hasEnded.store(true, ordering: .relaxed)
-        // A child of the command may still hold the port.
+        // Kill the whole process group, because a child of the command may still hold the port.
         if let group = state.group.withLock({ $0.take() }) {
             Foundation.kill(-group, SIGKILL)
             groups.withLock { _ = $0.remove(group) }
         }
-        // A child that has left the group may keep the output open.
+        // Limit the wait for the last line, because a child that has left the process group may keep the pipe open.
         Task {
             try await Task.sleep(for: outputTimeout)
             send.finish()
@@ -223,7 +225,7 @@ private final class TunnelProcess: Sendable {
         return ends
     }
 
-    /// Reads to the end, so that the command never waits for a full pipe.
+    /// Returns the last line of the output. It keeps draining the pipe, so that the command never blocks on writing.
     private static func readLastLine(of pipe: FileDescriptor) -> String {
         defer { try? pipe.close() }
         var kept = [UInt8]()

@@ -29,10 +29,11 @@ package struct UserCommand: Sendable {
     package var input: String
     /// Whether the standard output is returned. Otherwise it goes to the terminal, or is discarded if there is none.
     var isOutputKept: Bool
-    /// Whether the error output of a command without a terminal goes to this program's or is dropped.
+    /// Whether a command without a terminal writes to this program's standard error. Otherwise its errors are
+    /// discarded.
     var showsErrors = false
 
-    /// The running commands without a terminal. Each leads a process group.
+    /// The process IDs of the running commands that have no terminal. Each is the leader of its own process group.
     private static let detached = Mutex<Set<Int32>>([])
 
     package init(
@@ -61,8 +62,8 @@ package struct UserCommand: Sendable {
         _ = try await command.run()
     }
 
-    /// Kills the commands that have no terminal, and their children. Once this process has ended, nothing would enforce
-    /// their time limit.
+    /// Kills the commands that have no terminal, and their children. Call this before exiting, because nothing enforces
+    /// their time limit afterwards.
     package static func killDetached() {
         detached.withLock { for leader in $0 { kill(-leader, SIGKILL) } }
     }
@@ -84,13 +85,13 @@ package struct UserCommand: Sendable {
         // POSIX, Shell Command Language §2.8.2.
         case .success((.exited(127), _)): throw Failure(reason: "ended with status 127 (command not found)")
         case .success((.exited(let code), _)): throw Failure(reason: "ended with status \(code)")
-        // Shells add 128 to a signal.
+        // Report a signal as shells do, as 128 plus its number.
         case .success((.signaled(let number), _)): throw Failure(reason: "ended with status \(128 + number)")
         case .failure(let error): throw Failure(reason: Self.reason(of: error))
         }
     }
 
-    /// Such as "1.0s", "30s" or "2m".
+    /// The time limit as text, such as "1.0s", "30s" or "2m".
     private var limitText: String {
         let seconds = limit / .seconds(1)
         if seconds < 9.95 { return "\((seconds * 10).rounded() / 10)s" }
@@ -137,7 +138,7 @@ package struct UserCommand: Sendable {
         ]
         var changes = Dictionary(
             uniqueKeysWithValues: variables.map { (Subprocess.Environment.Key(stringLiteral: $0.key), $0.value) })
-        // GnuPG's agent would open the terminal by this name, and ask for a passphrase over the screen.
+        // GnuPG's agent would open the terminal named in `GPG_TTY`, and draw its passphrase prompt over the console.
         if !hasTerminal { changes.updateValue(nil, forKey: "GPG_TTY") }
         let program = words.first ?? ""
         return Subprocess.Configuration(

@@ -45,7 +45,7 @@ package actor BearerToken {
         return try await task.value.get()
     }
 
-    /// A token in place of one that the broker has refused; nil if the source has no other.
+    /// Fetches a replacement for a token that the broker has refused; nil if the source returns the same token.
     func replacing(_ refused: String) async throws(EndpointError) -> String? {
         if last?.result == .success(refused) { last?.dueAt = -.infinity }
         let token = try await value()
@@ -89,6 +89,6 @@ extension BearerToken: Hashable, CustomReflectable {
     /// Whether both are the same object.
     package static func == (left: BearerToken, right: BearerToken) -> Bool { left === right }
     package nonisolated func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
-    /// Nothing, so that `dump` shows no token.
+    /// An empty mirror, so that `dump` does not show the token.
     package nonisolated var customMirror: Mirror { Mirror(self, children: [:]) }
 }

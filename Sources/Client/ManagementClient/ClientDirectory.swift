@@ -1,19 +1,20 @@
 import WarrenManagementModel
 
-/// The names of the clients, by the name of their connection.
+/// A cache that maps connection names to the names of their clients.
 ///
-/// Channels and consumers name only their connection, and the list of connections is expensive on a broker with thousands
-/// of them. So the list is kept, and asked for again only when a connection is missing or the list is old.
+/// The management API reports only the connection of a channel or consumer, not its client. Listing connections is
+/// expensive on a broker with thousands of them, so the list is reloaded only if a connection is missing or the list is
+/// old.
 actor ClientDirectory {
     typealias Load = @Sendable () async throws(EndpointError) -> [ConnectionInfo]
 
-    /// After this time another client may have connected from the same address and port.
+    /// How long the list stays valid. A connection's name can be reused by another client at the same address and port.
     private static let lifetime: Duration = .seconds(60)
     /// The minimum pause between two requests.
     private static let shortestPause: Duration = .seconds(1)
-    /// The pause is also at least this many times as long as the last reply took.
+    /// The pause between requests is also at least the duration of the last request multiplied by this factor.
     private static let pausePerReplyTime = 20
-    /// How long an answer waits for the names. Names that come later are in the next answer.
+    /// How long `names(for:load:)` waits for a reload. If the reload takes longer, a later call returns its names.
     private static let patience: Duration = .seconds(1)
 
     private var names: [String: ClientName] = [:]
@@ -22,7 +23,7 @@ actor ClientDirectory {
     private var notBefore = ContinuousClock.now
     private var isLoading = false
 
-    /// The known names, after asking for the list if one of these connections is missing in it.
+    /// Returns the cached names. Reloads them first if one of these connections is missing or the list is old.
     func names(for connections: [String], load: @escaping Load) async -> [String: ClientName] {
         let isOld = loadedAt.map { $0 + Self.lifetime < .now } ?? true
         guard connections.contains(where: { isOld || names[$0] == nil }), !isLoading, notBefore <= .now else {
@@ -38,6 +39,7 @@ actor ClientDirectory {
             await refresh(load)
             timer.cancel()
         }
+        // Wait until the timer expires, or until the finished reload cancels the timer.
         for await _ in ended {}
         return names
     }

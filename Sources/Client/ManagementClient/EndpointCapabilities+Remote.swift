@@ -21,9 +21,10 @@ extension EndpointCapabilities {
         case "RabbitMQ", nil:
             self.init(
                 product: .rabbitMQ, version: version, sortsAndFilters: true, listsAllNodes: true, hasPolicies: true)
-            // `disable_stats` and `enable_queue_totals` were probed on 3.10.8; earlier versions are not supported.
+            // The query parameters `disable_stats` and `enable_queue_totals` were tested on 3.10.8, and are not used
+            // with versions before 3.10.
             listsWithoutStatistics = isAtLeast(3, 10)
-            // Without statistics RabbitMQ keeps no samples, and its list with columns has no counts.
+            // With statistics disabled, RabbitMQ keeps no history, and a queue list with `columns=` has no counts.
             guard overview.statisticsDisabled != true else { return }
             countableQueues = overview.objectTotals.queues
             keepsHistory = true

@@ -73,21 +73,23 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
 
     private func handle(_ error: any Error) {
         let clientError = error as? HTTPClientError
-        // The pool lets a request wait only for the connect timeout, but the request's own limit is longer.
+        // The pool gives up waiting for a free connection after the connect timeout. Queue the request again, because
+        // its own timeout is longer.
         if clientError == .getConnectionFromPoolTimeout { return send() }
-        // That wait also ends just before a connection attempt fails. Only the attempt knows the reason. A timeout
-        // that comes sooner is that of another request's attempt, and is final.
+        // The pool also reports `connectTimeout` when its wait ends just before this request's connection attempt
+        // fails. Retry once to get the attempt's real error. A timeout that comes sooner belongs to another request's
+        // attempt, and is final.
         let isEarly =
             clientError == .connectTimeout && NIODeadline.now() - queuedAt >= TimeAmount(limits.connectTimeout)
-        // A server may close an idle connection just as a request is sent on it (RFC 9112 §9.3.1). A change is never
-        // sent again: the broker may have carried it out.
+        // A server may close an idle connection just as a request is sent on it (RFC 9112 §9.3.1). Only a GET is
+        // retried, because the broker may already have carried out any other request.
         let isUnanswered = request.method == .GET && reply == nil && Self.isClose(error)
         if !isRepeated, isEarly || isUnanswered {
             isRepeated = true
             return send()
         }
         if error is TooLarge, !isSuccess {
-            // The status is enough; the rest of an endless error page does not matter.
+            // The body of an error reply is too large. Drop it, because the status is enough to report the error.
             reply?.body = ByteBuffer()
             return finish()
         }

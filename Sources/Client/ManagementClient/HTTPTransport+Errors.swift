@@ -59,13 +59,13 @@ extension HTTPTransport {
         case is HTTPParserError, is NIOHTTPDecoderError: .malformed("\(address) does not speak HTTP")
         case let error as NIOConnectionError: .unreachable(address, reason: .other(Self.reason(of: error)))
         case let error as IOError: .unreachable(address, reason: .other(Self.reason(of: error)))
-        // The whole description may repeat a header, and with it the login.
+        // Use the short description, because the full one may quote a header that contains the credentials.
         case let error as HTTPClientError: .unreachable(address, reason: .other(error.shortDescription))
         default: .unreachable(address, reason: Self.tlsReason(of: error) ?? .other(String(reflecting: type(of: error))))
         }
     }
 
-    /// What an error from before the request says about the proxy; nil if the error is not the proxy's.
+    /// Interprets an error that occurred before the request was sent as a proxy failure; nil if it has another cause.
     private static func proxyFailure(_ error: any Error) -> ProxyServer.Failure? {
         switch error as? HTTPClientError {
         case .cancelled?, .alreadyShutdown?, .tlsHandshakeTimeout?: return nil
@@ -125,8 +125,8 @@ extension HTTPTransport {
         return reason.map { String($0.prefix(RemoteLimits.maxReasonLength)) } ?? "status \(reply.status)"
     }
 
-    /// Whether a 401 is about the login, not about the permissions of a user who is logged in ("Login failed", "User
-    /// can only log in via localhost", a proxy's own page).
+    /// Whether a 401 means that the login failed, as opposed to a logged-in user lacking a permission. Examples are
+    /// "Login failed", "User can only log in via localhost", and a proxy's own error page.
     private static func isAboutLogin(_ reason: String) -> Bool {
         !["User not authorised", "Not ", "Access ", "ACCESS_REFUSED"].contains { reason.hasPrefix($0) }
     }
@@ -136,7 +136,8 @@ extension HTTPTransport {
         UInt32(text).map { .seconds(Int64($0)) }
     }
 
-    /// Where a redirect leads, and which address to give instead. Login and query are left out: they may be secret.
+    /// Describes where a redirect leads, and which address to use instead. The login and the query are left out,
+    /// because they may be secret.
     private func redirection(of request: Request, to location: String?) -> String {
         let path = request.path.prefix { $0 != "?" }
         guard let location, let target = URL(string: location, relativeTo: URL(string: address + path)),
@@ -146,7 +147,7 @@ extension HTTPTransport {
         parts.password = nil
         parts.query = nil
         parts.fragment = nil
-        // Without a port, the address would mean port 15672 to this program.
+        // Make port 80 explicit, because Warren reads an http address without a port as port 15672.
         if parts.scheme == "http", parts.port == nil { parts.port = 80 }
         let place = (parts.string ?? "another address").prefix(RemoteLimits.maxReasonLength)
         let base = place.hasSuffix(path) ? String(place.dropLast(path.count)) : "that address"

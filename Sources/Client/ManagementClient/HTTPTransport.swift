@@ -22,10 +22,10 @@ final class HTTPTransport: Sendable {
         var resource: String
         /// The action in words, such as "deleting"; nil for reading.
         var doing: String?
-        /// The user tag that allows it, where one tag does.
+        /// The user tag that the request requires, for error messages; nil if no single tag applies.
         var tagNeeded: String?
         var body: ByteBuffer?
-        /// A status outside 2xx that is an answer too, such as 503 from a health check.
+        /// A status outside 2xx that counts as a valid answer instead of an error, such as 503 from a health check.
         var answeringStatus: Int?
         /// Additional headers. Control and non-ASCII characters in a value are replaced by spaces.
         var headers: [(String, String)] = []
@@ -42,17 +42,17 @@ final class HTTPTransport: Sendable {
         var time = Duration.zero
     }
 
-    /// An unused connection for reading is closed after this time.
+    /// A connection for GET requests is closed after it has been idle for this time.
     private static let idleTimeout = TimeAmount.seconds(30)
-    /// A change is sent only on a connection that was used this recently. RabbitMQ closes an idle one after 5 s, and a
-    /// change that met that close would have an unknown result.
+    /// The idle timeout of connections for requests other than GET. RabbitMQ closes an idle connection after 5 s, and
+    /// if such a request raced with that close, its result would be unknown.
     private static let idleTimeoutForChanges = TimeAmount.seconds(1)
 
     let limits: RemoteLimits
     let url: EndpointURL
     let proxy: ProxyServer?
     let obstacle: RemoteEndpoint.Obstacle
-    /// Nil for a server that gets no login.
+    /// The login to send; nil if the server needs none, such as a Prometheus endpoint.
     private let credentials: Credentials?
     private let reading: HTTPClient
     private let changing: HTTPClient
@@ -85,6 +85,7 @@ final class HTTPTransport: Sendable {
                 host: proxy.host.text, port: proxy.port, authorization: proxy.login.map { .basic(credentials: $0) })
         }
         if proxy != nil, url.isEncrypted {
+            // The socket's peer is the proxy, so the broker's host name is verified by the hook below instead.
             configuration.tlsConfiguration?.certificateVerification = .noHostnameVerification
             // Despite its name, this hook runs for every connection, after the handshake and before the first request.
             configuration.http1_1ConnectionDebugInitializer = { channel in
@@ -108,7 +109,7 @@ final class HTTPTransport: Sendable {
             let addresses = entries.filter { $0.nameType == .ipAddress }.map { Array($0.contents) }
             if host.isCertified(byNames: names, addresses: addresses) { return }
         }
-        // The pool must hear of the failure before it hears of the close.
+        // Close later, so that the connection pool sees the error thrown here before it sees the close.
         channel.eventLoop.execute { channel.close(promise: nil) }
         throw NIOSSLExtraError.failedToValidateHostname
     }
@@ -172,7 +173,7 @@ final class HTTPTransport: Sendable {
     }
 
     private func headers(of request: Request, _ authorization: String?) -> HTTPHeaders {
-        // No Accept: RabbitMQ answers 406 to one on requests that have no reply body.
+        // Send no `Accept` header, because RabbitMQ then answers 406 to requests whose reply has no body.
         var headers: HTTPHeaders = ["User-Agent": "warren", "Accept-Encoding": "gzip"]
         if let authorization { headers.add(name: "Authorization", value: authorization) }
         for (name, value) in request.headers {

@@ -108,8 +108,8 @@ extension AckMode {
     }
 }
 
-/// One message of a get's answer. `payload_encoding` is "string" where the broker found text although base64 was
-/// asked for (LavinMQ).
+/// One message in the reply to `POST /api/queues/VHOST/NAME/get`. LavinMQ returns a text payload with the
+/// `payload_encoding` "string", even if base64 was requested.
 struct GetReply: Decodable {
     var message: FetchedMessage
 
@@ -126,7 +126,7 @@ struct GetReply: Decodable {
         let text = try container.decode(String.self, forKey: .payload)
         var payload = Array(text.utf8)
         if try container.decodeIfPresent(String.self, forKey: .payloadEncoding) == "base64" {
-            // LavinMQ writes the alphabet for URLs (RFC 4648 §5).
+            // LavinMQ uses the URL-safe base64 alphabet (RFC 4648 §5).
             let standard = text.replacing("-", with: "+").replacing("_", with: "/")
             guard let data = Data(base64Encoded: standard) else {
                 throw DecodingError.dataCorruptedError(
@@ -196,8 +196,9 @@ extension QueuePageRequest {
     /// The path of the whole list.
     var scope: String { "/api/queues" + (vhost.map { "/" + $0.percentEncoded } ?? "") }
 
-    /// The same request for RabbitMQ, which compares bytes and ignores the case of ASCII letters only
-    /// (`rabbit_mgmt_util:match_value`). It reads other letters in an expression that begins with `(*UTF)`.
+    /// The request with its name filter adapted to non-ASCII letters. RabbitMQ compares bytes and ignores the case of
+    /// ASCII letters only (`rabbit_mgmt_util:match_value`), unless the filter is a regular expression that begins with
+    /// `(*UTF)`.
     var readingLetters: QueuePageRequest {
         if nameFilter.utf8.allSatisfy({ $0 < 0x80 }) { return self }
         var request = self

@@ -88,7 +88,7 @@ extension RemoteEndpoint {
                 try await perform(request), what: "the answer to publishing")
             return answer.routed
         } catch {
-            // The status for a missing exchange is 400 here.
+            // For a missing exchange, the broker answers with HTTP status 400 and puts the 404 into the reason.
             if case .refused(_, let reason) = error, reason.hasPrefix("404 NOT_FOUND") { throw .notFound(resource) }
             throw error
         }

@@ -3,26 +3,27 @@ package import WarrenManagementModel
 
 /// The counts of all queues at once.
 ///
-/// CPU time of RabbitMQ 4.3.6 with 10,000 queues: the metrics take 0.17 s, the list with a few columns 0.8 s, and a
-/// page sorted by messages 1.1 s. One queue by itself takes 1 ms, so 30 rows cost a tenth of a page filtered to their
-/// names.
+/// The Prometheus metrics are preferred because they cost the broker least. On RabbitMQ 4.3.6 with 10,000 queues, the
+/// metrics take 0.17 s of CPU time, the list with a few columns 0.8 s, and a page sorted by messages 1.1 s. Fetching
+/// one queue takes 1 ms, so fetching 30 queues one by one costs a tenth as much as a page filtered to their names.
 extension RemoteEndpoint: QueueCounting {
-    /// The last answers that other requests need, so that they do not ask for them again.
+    /// Cached replies that other requests reuse instead of fetching them again.
     struct Recent {
         var overview: Overview?
         var vhosts: (list: [VhostInfo], at: ContinuousClock.Instant)?
         var downNodes: [String] = []
-        /// The queues of a vhost without counts, while statistics are off.
+        /// The settings of a vhost's queues, without counts. Used while the broker's statistics are disabled.
         var settings: (queues: [QueueID: QueueInfo], vhost: String?, at: ContinuousClock.Instant)?
-        /// The queues of a vhost on other nodes than those that answered.
+        /// The queues of a vhost that are on nodes without metrics. `beside` lists the nodes whose metrics were read.
         var others: (entries: [QueueCounts.Entry], vhost: String?, beside: [String], at: ContinuousClock.Instant)?
     }
 
-    /// A permission that is taken away hides its queues after this time at the latest.
+    /// How long the list of vhosts is cached, and so how long queues stay visible after a permission is revoked.
     private static let vhostsLifetime: Duration = .seconds(30)
 
-    /// The counts from Prometheus. For nodes that do not answer there, RabbitMQ lists the queues with a few columns.
-    /// On Warren and LavinMQ a sorted page is cheaper than such a list, so the result is nil in that case.
+    /// Returns the counts of all queues from the Prometheus metrics. If some nodes provide no metrics, the counts of
+    /// their queues come from RabbitMQ's management API. On Warren and LavinMQ the result is nil in that case, because
+    /// fetching a sorted page is cheaper there than listing all queues.
     package func census(vhost: String?) async throws(EndpointError) -> QueueCounts? {
         let capabilities = try await capabilities()
         switch try await scrape(vhost: vhost, capabilities) {
@@ -84,7 +85,8 @@ extension RemoteEndpoint: QueueCounting {
         let (last, listed) = recent.withLock { ($0.overview, $0.vhosts) }
         let overview = if let last { last } else { try await self.overview() }
         let all = if let listed, .now - listed.at < Self.vhostsLifetime { listed.list } else { try await vhosts() }
-        // Beyond one page of vhosts, `vhosts()` cannot tell which of them are closed to a user who sees them all.
+        // A user with the `monitoring` tag sees all vhosts. If there is more than one page of them, `vhosts()` cannot
+        // tell which ones the user has no permission for.
         if all.count > EndpointCapabilities.largestPage, let user = capabilities.user, user.has(.monitoring),
             !user.has(.administrator)
         {
@@ -111,7 +113,8 @@ extension QueueCounts {
     fileprivate var answeringNodes: [String] { if case .prometheus(let nodes) = source { nodes } else { [] } }
 }
 
-/// A queue in the list with a few columns. As in ``QueueInfo``, a figure of another type is "not provided".
+/// One row of the queue list that `listCounts` requests. As in ``QueueInfo``, a field with an unexpected JSON type is
+/// treated as missing.
 private struct CountedRow: Decodable {
     private(set) var entry: QueueCounts.Entry
 

@@ -3,14 +3,16 @@ package import WarrenManagementModel
 
 /// Users, permissions, limits, parameters and definitions.
 extension RemoteEndpoint: Configuring {
-    /// The settings of some kinds; see `Configuring`. Another Warren gives "(hidden)" in place of a hash, and keeps the
-    /// password if that is written back. A kind that the broker does not have is empty.
+    /// Reads the settings of the given kinds; see `Configuring`. A kind that the broker does not support yields no
+    /// settings. A remote Warren reports "(hidden)" in place of a password hash, and keeps the password if that text is
+    /// written back.
     package func settings(
         _ kinds: [Setting.Kind], vhost: String?, name: String?
     ) async throws(EndpointError) -> [Setting] {
+        // Throws `notFound` if the vhost does not exist.
         if let vhost { _ = try await metadata(of: vhost) }
         var found: [Setting] = []
-        // One list has the users and their limits.
+        // The list of users also contains their limits, so request it only once if both kinds are wanted.
         for kind in Setting.Kind.allCases where kinds.contains(kind) {
             if kind == .userLimit, kinds.contains(.user) { continue }
             found += try await everySetting(kind)
@@ -75,7 +77,8 @@ extension RemoteEndpoint: Configuring {
     private func body(of setting: Setting) async throws(EndpointError) -> any Encodable {
         switch setting {
         case .user(let user):
-            // LavinMQ takes tags only as one text. RabbitMQ refuses a password beside a hash, even an empty one.
+            // LavinMQ accepts tags only as one comma-separated string. RabbitMQ refuses a body that has both a password
+            // and a hash, even an empty one.
             var fields: [String: String?] = ["tags": user.tags.joined(separator: ","), "password": user.password]
             if user.password == nil {
                 fields["password_hash"] = user.passwordHash
@@ -92,16 +95,17 @@ extension RemoteEndpoint: Configuring {
         }
     }
 
-    /// Removes settings one by one. One that is not there is no error.
+    /// Removes settings one by one. Removing a setting that does not exist is not an error.
     package func clear(_ ids: [Setting.ID]) async throws(EndpointError) {
         for id in ids {
             switch id.kind {
-            // DELETE on this path would delete the vhost itself.
+            // Reset the metadata instead of sending DELETE, which would delete the vhost itself.
             case .vhost: try await set([.vhost(VhostMetadata(name: try await metadata(of: id.vhost).name))])
             case .tracing:
                 let body = VhostBody(try await metadata(of: id.vhost), tracing: false)
                 try await change(.PUT, id.path, id.description, body: body)
-            // With an empty last part the path means all topic permissions of the user.
+            // The default exchange's name is empty, and a path that ends in an empty name would clear all topic
+            // permissions of the user.
             case .topicPermission where id.detail == "":
                 throw .notBegun(
                     "the change", reason: "the management API cannot name the default exchange here; use rabbitmqctl")
@@ -131,7 +135,7 @@ extension RemoteEndpoint: Configuring {
             tag: "policymaker", body: ["value": parameter.value])
     }
 
-    /// Removes a parameter. One that is not there is no error.
+    /// Removes a parameter. Removing a parameter that does not exist is not an error.
     /// - Throws: `forbidden` without the tag policymaker.
     package func clearRuntimeParameter(component: String, _ id: ObjectID) async throws(EndpointError) {
         try await remove(
@@ -142,11 +146,12 @@ extension RemoteEndpoint: Configuring {
 
     /// - Throws: `notFound` if the vhost does not exist, `forbidden` without the tag administrator.
     package func definitions(vhost: String?) async throws(EndpointError) -> BrokerDefinitions {
+        // Throws `notFound` if the vhost does not exist.
         if let vhost { _ = try await metadata(of: vhost) }
         return try await get(Self.definitionsPath(vhost), "the definitions", tag: "administrator")
     }
 
-    /// Adds definitions. RabbitMQ and LavinMQ keep the part before an item that they refuse.
+    /// Imports definitions. If RabbitMQ or LavinMQ refuses an item, the items before it stay imported.
     package func add(_ definitions: BrokerDefinitions, vhost: String?) async throws(EndpointError) {
         try await change(.POST, Self.definitionsPath(vhost), "the definitions", body: definitions)
     }
@@ -167,7 +172,8 @@ extension RemoteEndpoint: Configuring {
         }
     }
 
-    /// The broker's reason for a refusal may repeat a URI of the body, so its password is taken out.
+    /// Sends a change. The broker's error text may quote a URI from the request body, so passwords are removed from
+    /// that text.
     private func change(
         _ method: HTTPMethod, _ path: String, _ resource: String, tag: String = "administrator", body: any Encodable
     ) async throws(EndpointError) {
@@ -183,7 +189,8 @@ extension RemoteEndpoint: Configuring {
         }
     }
 
-    /// A long reason has been truncated, possibly in the middle of a password and before the `@` that identifies it.
+    /// Hides the passwords in the URIs of an error text. A long text was truncated, possibly before the `@` by which a
+    /// password is recognised, so everything after its last `://` is dropped.
     private static func withoutPasswords(_ reason: String) -> String {
         guard reason.count >= RemoteLimits.maxReasonLength, let last = reason.ranges(of: "://").last else {
             return reason.hidingPasswords

@@ -3,16 +3,17 @@ package import WarrenManagementModel
 
 /// Shovels and federation links. The lists are requested for all vhosts, so that 404 can only mean a missing plugin.
 extension RemoteEndpoint: Forwarding {
-    /// The shovels. A user without the tag "policymaker" gets only what the nodes report.
+    /// Lists the shovels. A user without the tag "policymaker" gets their status, but not their definitions.
     /// - Throws: `forbidden` without the tag policymaker.
     package func shovels() async throws(EndpointError) -> [ShovelInfo] {
         let tag = try await capabilities().shovelTag.rawValue
-        // The parameters come first, so that a shovel that is created between the requests does not look unreported.
+        // Read the definitions before the status. In the other order, a shovel created between the two requests would
+        // seem to be defined but not running.
         var parameters: [ParameterInfo] = []
         do throws(EndpointError) {
             parameters = try await get("/api/parameters/shovel", "the definitions of shovels", tag: "policymaker")
         } catch .forbidden {
-            // The detail of a shovel names the tag that shows its definition.
+            // Continue without the definitions. A shovel's detail view tells the user which tag is missing.
         }
         let reports: [ShovelInfo] = try await list(
             "/api/shovels", "the list of shovels", plugin: "rabbitmq_shovel_management", tag: tag)

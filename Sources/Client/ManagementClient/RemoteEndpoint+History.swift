@@ -1,6 +1,6 @@
 package import WarrenManagementModel
 
-/// The samples that RabbitMQ and LavinMQ keep of their figures.
+/// The recent history of metrics, which RabbitMQ and LavinMQ keep as samples.
 extension RemoteEndpoint: HistoryKeeping {
     /// - Throws: `notFound` if the object does not exist.
     package func keptSamples(of subject: ChartSubject) async throws(EndpointError) -> [KeptSample] {
@@ -19,6 +19,7 @@ extension RemoteEndpoint: HistoryKeeping {
             return KeptSample.all(
                 in: try await get("\(path)?\(query)", "the history", tag: "management"), span: span, step: step)
         }
+        // Only the overview and a queue's one-hour chart need more than the last minute.
         guard subject == .overview || subject == subject.queue.map(ChartSubject.queueHour) else {
             return try await read(span: 65, step: 5)
         }
@@ -34,11 +35,11 @@ extension KeptSample {
     /// The seconds between the values in a log of LavinMQ.
     private static let logStep = 5
 
-    /// The samples in the answer about one object, oldest first.
+    /// Extracts the samples from the API's reply about one object, oldest first.
     ///
-    /// RabbitMQ gives `samples` of levels and counters, newest first, with the time of its own clock. That clock may
-    /// differ from this one, so the newest sample counts as now. LavinMQ gives a `log` of levels and rates, oldest
-    /// first, without times.
+    /// RabbitMQ sends `samples` of gauges and counters, newest first, with timestamps from its own clock. That clock
+    /// may differ from the local one, so the newest sample counts as now. LavinMQ sends a `log` of gauges and rates,
+    /// oldest first, without timestamps.
     static func all(in answer: JSONValue, span: Int = 65, step: Int = 5) -> [KeptSample] {
         let parts = [answer, answer["message_stats"], answer["queue_totals"]].compactMap { $0 }
         var stamped: [(figure: Figure, samples: [(time: Double, value: Double)])] = []
@@ -54,7 +55,8 @@ extension KeptSample {
             }
             if !samples.isEmpty { stamped.append((figure, figure.isLevel ? samples : rates(of: samples))) }
         }
-        // The levels of a queue may be one step ahead of its counters, with a time that has not come yet.
+        // A queue's gauges may have one more sample than its counters, with a timestamp in the future. So take the
+        // earliest of the newest timestamps as now.
         let now = stamped.compactMap { $0.samples.first?.time }.min() ?? 0
         for (figure, samples) in stamped {
             for (time, value) in samples {
@@ -87,7 +89,7 @@ extension JSONValue {
 
     fileprivate var items: [JSONValue] { if case .array(let items) = self { items } else { [] } }
 
-    /// A number that a chart can show.
+    /// The value as a number; nil if it is not a number, is negative, or is too large for a chart.
     fileprivate var figure: Double? {
         let number = if case .number(let number) = self { number } else { integerValue.map(Double.init) }
         return number.flatMap { (0...1e18).contains($0) ? $0 : nil }

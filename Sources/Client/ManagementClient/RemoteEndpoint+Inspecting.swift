@@ -60,11 +60,12 @@ extension RemoteEndpoint {
         return await naming(try await withOneActive(consumers))
     }
 
-    /// At most this many queues are asked for their single active consumer.
+    /// The maximum number of queues that ``withOneActive(_:)`` requests to find their single active consumer.
     private static let maxDisputedQueues = 20
 
-    /// After a single active consumer was replaced, RabbitMQ 4.3 can list two as active, also after the queue is gone.
-    /// The queue knows which one is.
+    /// Corrects the list so that no queue has two single active consumers. After such a consumer was replaced, RabbitMQ
+    /// 4.3 can list both the old and the new one as active, even after the queue is deleted. The queue's own details
+    /// name the right one.
     private func withOneActive(_ consumers: [ConsumerInfo]) async throws(EndpointError) -> [ConsumerInfo] {
         let active = Dictionary(grouping: consumers.filter(\.isSingleActive).compactMap(\.queue)) { $0 }
         var consumers = consumers
@@ -81,7 +82,7 @@ extension RemoteEndpoint {
         return consumers
     }
 
-    /// The vhosts that the user may see, by name.
+    /// The vhosts that the user may see, sorted by name.
     package func vhosts() async throws(EndpointError) -> [VhostInfo] {
         let vhosts: [VhostInfo] = try await listedVhosts()
         let closed = try await closedVhosts(among: vhosts.map(\.name))

@@ -1,12 +1,13 @@
 import Synchronization
 import WarrenManagementModel
 
-/// Answers of LavinMQ 2.9 that would be misread as RabbitMQ's.
+/// Corrects the replies of LavinMQ 2.9 whose meaning differs from RabbitMQ's.
 extension RemoteEndpoint {
     /// The last overview, if it is LavinMQ's.
     private var lavinMQ: Overview? { recent.withLock { $0.overview?.lavinmqVersion == nil ? nil : $0.overview } }
 
-    /// LavinMQ names no node for a queue, so the queue would look down. The node that answers has all queues.
+    /// Fills in the queue's node, which LavinMQ omits, so that the queue does not appear to be down. In LavinMQ, the
+    /// node that answers hosts all queues.
     func addNode(to queue: inout QueueInfo) {
         if queue.node == nil { queue.node = lavinMQ?.node }
     }

@@ -58,7 +58,8 @@ private struct LoginAttempts: Decodable {
     }
 }
 
-/// The answer of the health check. A failed one lists the listeners whose certificate or whose authority's certificate expires.
+/// The reply of the certificate health check. If the check fails, the reply lists the listeners whose own certificate
+/// or CA certificate is about to expire.
 struct CertificateCheck: Decodable {
     private var expired: [[String: JSONValue]]?
 

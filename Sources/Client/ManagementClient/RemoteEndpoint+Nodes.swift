@@ -9,8 +9,8 @@ extension RemoteEndpoint: NodeAsking {
     /// see the listeners.
     package var neighbours: [String] { links.neighbours }
 
-    /// RabbitMQ 4.1 and later answer this health check without a login, and write no line to their log. For older
-    /// releases, any answer counts as a heartbeat.
+    /// Checks whether a node responds; a nil `neighbour` means the endpoint's own node. RabbitMQ 4.1 and later answer
+    /// this health check without a login and do not log it. For older releases, any reply counts as a heartbeat.
     package func heartbeat(of neighbour: String?) async -> Heartbeat {
         guard let transport = links.heartbeats(to: neighbour) else { return .refused }
         do throws(EndpointError) {
@@ -35,7 +35,7 @@ extension RemoteEndpoint: NodeAsking {
             over: broker?.isAtLeast(4, 3) == true ? links.status : links.slowStatus)
     }
 
-    /// `GET /api/version` and `/api/whoami`, which are asked only once.
+    /// The broker's version and the logged-in user, from `/api/version` and `/api/whoami`. The result is cached.
     package func identity() async throws(EndpointError) -> EndpointCapabilities {
         if let known = links.identity.withLock({ $0 }) { return known }
         var overview = Overview()
@@ -50,8 +50,8 @@ extension RemoteEndpoint: NodeAsking {
         return identity
     }
 
-    /// Lists the quorum queues from `ra_metrics`, at the named addresses or else at the usual port of the endpoint's
-    /// host.
+    /// Lists the quorum queues in the Prometheus family `ra_metrics`. The metrics are read from the configured
+    /// addresses, or else from the default Prometheus port on the endpoint's host.
     package func quorumQueues() async -> [QueueID] {
         if let known = links.quorumQueues.withLock({ $0 }) { return known }
         let found = await scraper.quorumQueues()
@@ -76,7 +76,8 @@ extension RemoteEndpoint: NodeAsking {
         await readings(.raft, on: [node]).first?.terms
     }
 
-    /// Only the queues of the vhosts that were open to the user when they were last listed.
+    /// The message counts of the queues on these nodes, from Prometheus. Only vhosts in which the user had permissions
+    /// at the last listing are included.
     package func depths(on nodes: [String]) async -> [QueueCounts.Entry]? {
         let readings = await readings(.counts, on: nodes)
         return readings.isEmpty ? nil : QueueCounts(readings).entries
@@ -95,16 +96,17 @@ extension RemoteEndpoint: NodeAsking {
 final class NodeLinks: Sendable {
     private static let heartbeatLimits = RemoteLimits(
         connectTimeout: Heartbeat.limit, requestTimeout: Heartbeat.limit, maxReplySize: RemoteLimits.maxErrorBodySize)
-    /// Long enough for a queue's status while three of its seven members do not answer.
+    /// The timeout for a quorum queue's status: long enough even if three of seven members do not answer.
     private static let statusTime = Duration.seconds(8)
-    /// Long enough for a queue's status before RabbitMQ 4.3, while two members do not answer.
+    /// The timeout for a quorum queue's status before RabbitMQ 4.3: long enough even if two members do not answer.
     private static let slowStatusTime = Duration.seconds(28)
     private static let maxNeighbours = 64
-    /// Behind a load balancer, several requests may be waiting for the node that does not answer.
+    /// The number of concurrent status requests. It is high because, behind a load balancer, several requests may be
+    /// stuck at an unresponsive node.
     private static let statusConnections = 16
 
     let status: HTTPTransport
-    /// For the requests that wait longer for a silent node.
+    /// Like `status`, with a longer timeout, for requests that an unresponsive node delays for longer.
     let slowStatus: HTTPTransport
     let identity = Mutex<EndpointCapabilities?>(nil)
     let quorumQueues = Mutex<[QueueID]?>(nil)
@@ -144,7 +146,8 @@ final class NodeLinks: Sendable {
         let url = own.url
         let scheme = url.isEncrypted ? "https" : "http"
         let listeners = overview.listeners.filter { $0.protocol == scheme }
-        // Otherwise a tunnel or a port mapping is in between, and the broker's own ports lead somewhere else.
+        // If the URL's port is not the one that the node listens on, a tunnel or a port mapping is in between, and the
+        // ports that the broker reports cannot be used from here.
         guard listeners.contains(where: { $0.node == overview.node && $0.port == url.port }) else { return }
         for listener in listeners.prefix(Self.maxNeighbours) where listener.node != overview.node {
             guard let node = listener.node, let port = listener.port, let host = listener.hosts(seenFrom: url).first,

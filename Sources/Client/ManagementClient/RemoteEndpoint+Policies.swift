@@ -11,7 +11,7 @@ extension RemoteEndpoint {
         return policies.sorted { ($0.vhost, $0.name) < ($1.vhost, $1.name) }
     }
 
-    /// Empty if the broker does not know the path.
+    /// Lists the operator policies. Returns an empty list if the broker answers 404.
     /// - Throws: On any other failure, because a missing operator policy would hide a limit.
     package func operatorPolicies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] {
         let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
@@ -28,15 +28,15 @@ extension RemoteEndpoint {
         }
     }
 
-    /// Every queue in one reply. For 10,000 queues RabbitMQ needs a third of the time of the list with statistics, and
-    /// a tenth of the time of reading page by page.
+    /// Lists every queue in one reply, without statistics. For 10,000 queues on RabbitMQ, this is three times as fast
+    /// as with statistics, and ten times as fast as reading page by page.
     package func everyQueue(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
         let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
         return try await get(
             "/api/queues\(scope)?disable_stats=true", Self.scope(vhost) ?? "the list of queues", tag: "management")
     }
 
-    /// The queues that hold messages, with four fields each.
+    /// The queues that hold messages. Only their names, message counts and sizes are filled in.
     package func queueContents(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
         let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
         let queues: [QueueInfo] = try await get(

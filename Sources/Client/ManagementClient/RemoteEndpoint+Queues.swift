@@ -23,7 +23,7 @@ extension RemoteEndpoint {
         }
     }
 
-    /// One reply, with only the columns that an outline needs.
+    /// Lists all queues in one request, with only the columns that a `QueueOutline` needs.
     package func queueOutlines() async throws(EndpointError) -> [QueueOutline] {
         try await getList(
             "/api/queues?disable_stats=true&columns=" + QueueOutline.columns, "the list of queues", tag: "management",
@@ -50,7 +50,8 @@ extension RemoteEndpoint {
         if !capabilities.listsWithoutStatistics { request.withStatistics = true }
         if capabilities.product == .rabbitMQ { request = request.readingLetters }
         if capabilities.product == .warren, request.usesRegex {
-            // The expressions of Warren's API match bytes, not letters, so its whole list is filtered here.
+            // Warren's API matches regular expressions against bytes, not characters, so fetch the whole list and
+            // filter it here.
             return try request.page(of: try await get(request.scope, Self.listTitle(request), tag: "management"))
         }
         guard let sort = request.sort else { return try await existingPage(request) }
@@ -69,7 +70,7 @@ extension RemoteEndpoint {
     /// Time until a failed sort is tried again: the broker logs a crash report at each failure.
     private static let sortRetry: Duration = .seconds(60)
 
-    /// How RabbitMQ begins its refusal of a page past the end (`page_out_of_range`).
+    /// The start of RabbitMQ's error text for a page number beyond the last page (`page_out_of_range`).
     static let pageOutOfRange = "Page out of range"
 
     private static func listTitle(_ request: QueuePageRequest) -> String {

@@ -28,7 +28,7 @@ extension RemoteEndpoint: ReplicaInspecting {
         try await change(.PUT, vhost, queue, "/leader", node)
     }
 
-    /// Moves leaders of quorum queues until no node leads many more than another. RabbitMQ continues after this has
+    /// Spreads the leaders of quorum queues evenly over the nodes. RabbitMQ continues the work after this call has
     /// returned. RabbitMQ 3 also moves mirrored classic queues, which may lose messages.
     /// - Throws: `forbidden` without the tag administrator.
     package func rebalanceLeaders() async throws(EndpointError) {

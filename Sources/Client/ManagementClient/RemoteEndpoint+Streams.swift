@@ -22,7 +22,8 @@ extension RemoteEndpoint: StreamInspecting {
         guard try await capabilities().product == .rabbitMQ else {
             return try await get("/api/queues\(scope)", resource, tag: "management")
         }
-        // The API cannot filter by type, but "stream" is the last type in the alphabet.
+        // The API cannot filter by type. Sorting by type in reverse puts the streams first, because "stream" is the
+        // last type in the alphabet.
         let query = "page=1&page_size=\(EndpointCapabilities.largestPage)&sort=type&sort_reverse=true"
         let page: Page<StreamInfo> = try await get("/api/queues\(scope)?\(query)", resource, tag: "management")
         return page.items

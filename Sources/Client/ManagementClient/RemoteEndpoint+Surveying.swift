@@ -1,7 +1,8 @@
 package import WarrenManagementModel
 
 extension RemoteEndpoint: Surveying {
-    /// Keeps a request line below 4,096 bytes, which some proxies do not exceed.
+    /// The maximum length of a name filter in bytes. It keeps the request line below 4,096 bytes, the limit of some
+    /// proxies.
     private static let maxFilterLength = 3_500
 
     private static func query(_ series: String...) -> String {
@@ -17,17 +18,19 @@ extension RemoteEndpoint: Surveying {
         return (queue, answer.samples.counters)
     }
 
-    /// `GET /api/queues` with the same parameters, filtered by a regular expression of the names.
+    /// `GET /api/queues` with `lengths_age` and `msg_rates_age`, filtered by a regular expression that matches the
+    /// queues' names. Names that do not fit into the filter are left out.
     package func queuesWithPast(_ ids: [QueueID]) async throws(EndpointError) -> [(
         queue: QueueInfo, past: KeptCounters
     )] {
-        var room = Self.maxFilterLength
+        var remainingBytes = Self.maxFilterLength
         let names = Set(ids.map(\.name)).sorted().map { Self.pattern(matching: $0) }.prefix { name in
-            room -= "\(name)|".percentEncoded.utf8.count
-            return room >= 0
+            remainingBytes -= "\(name)|".percentEncoded.utf8.count
+            return remainingBytes >= 0
         }
         let filter = "^(\(names.joined(separator: "|")))$".percentEncoded
-        // The filter also matches queues of the same names in other vhosts, of which there may be hundreds.
+        // The filter also matches queues with the same names in other vhosts. There may be hundreds of those, so limit
+        // the page size.
         let pageSize = min(2 * ids.count, EndpointCapabilities.largestPage)
         let paging = "&page=1&page_size=\(pageSize)&use_regex=true&name=\(filter)"
         let page: Page<QueueWithSamples> = try await get(
@@ -153,11 +156,12 @@ private struct Samples: Decodable {
         var found: [String: [Details.Sample]] = [:]
         for (container, names) in [(object, Self.levels), (stats, Self.counts)] {
             for name in names {
-                // A figure without samples has no past, which the diagnosis reports.
+                // A metric without samples is left out, and the diagnosis reports that its history is missing.
                 found[name] = try? container?.decode(Details.self, forKey: Name(stringValue: name + "_details")).samples
             }
         }
-        // The levels of a queue are one step ahead of its counters, with a time that has not come yet.
+        // A queue's gauges have one more sample than its counters, with a timestamp in the future. Find the newest
+        // timestamp that is not in the future, and drop later samples.
         let newest = found.values.compactMap(\.first?.timestamp)
         let now: Int? =
             if Set(newest).count > 1 {

@@ -32,7 +32,8 @@ extension RemoteEndpoint: FaultInjecting, TimelineRecording {
         try await get("\(Self.timelinePath)?seconds=\(seconds)", "the timeline", tag: "monitoring")
     }
 
-    /// Why a Warren refuses a path; nil if the Warren answers.
+    /// Sends a GET request to a Warren broker, and returns the error with which it refuses; nil if it succeeds. Errors
+    /// of the connection or the login are thrown instead.
     private func refusal(of path: String) async throws(EndpointError) -> EndpointError? {
         do throws(EndpointError) {
             _ = try await perform(HTTPTransport.Request(method: .GET, path: path, resource: "its capabilities"))

@@ -2,9 +2,9 @@ import NIOHTTP1
 import Synchronization
 package import WarrenManagementModel
 
-/// What RabbitMQ still reports with `management.disable_stats` or `management_agent.disable_metrics_collector`. Its
-/// usual answers then lack the counts of queues and the alarms of nodes, and without the collector it lists no
-/// connection.
+/// Workarounds for RabbitMQ with `management.disable_stats` or `management_agent.disable_metrics_collector`. With these
+/// settings, its usual replies lack the message counts of queues and the alarms of nodes. Without the collector, it
+/// also lists no connections.
 extension RemoteEndpoint {
     /// The policies of the listed queues are read again after this time.
     private static let settingsLifetime: Duration = .seconds(30)
@@ -14,7 +14,7 @@ extension RemoteEndpoint {
     /// Statistics that have failed are tried again after this time. The broker logs a crash report for each failure.
     private static let statisticsRetry: Duration = .seconds(20)
 
-    /// A failure is forgotten after this time if the same thing is not read again. It exceeds the longest polling interval.
+    /// How long statistics count as failing if they are not requested again. This exceeds the longest polling interval.
     private static let failureLifetime: Duration = .seconds(90)
 
     /// The answers that RabbitMQ can also give without its statistics database.
@@ -51,7 +51,7 @@ extension RemoteEndpoint {
     /// Whether the last overview reported that statistics are disabled.
     var areStatisticsOff: Bool { recent.withLock { $0.overview?.statisticsDisabled == true } }
 
-    /// Adds the counts to a queue that was read by itself.
+    /// Adds the message counts to a single queue that was read without statistics.
     func addCounts(to queue: inout QueueInfo, title: String) async throws(EndpointError) {
         let totals: QueueInfo = try await get(
             Self.path("queues", queue.id) + "?disable_stats=true&enable_queue_totals=true", title, tag: "management")
@@ -60,15 +60,16 @@ extension RemoteEndpoint {
         queue.messagesUnacknowledged = totals.messagesUnacknowledged
     }
 
-    /// Adds what the list with counts leaves out: the policies of classic queues, the members of streams, and the queues
-    /// that cannot be asked for their counts because their node is down (RabbitMQ 4.3.6).
+    /// Completes a page of queues that was read with message counts but without statistics. In RabbitMQ 4.3.6, such a
+    /// page lacks the policies of classic queues, the members of streams, and the queues whose node is down.
     func addSettings(to page: inout Page<QueueInfo>, of request: QueuePageRequest) async throws(EndpointError) {
         var queues = page.items
         let vhost = request.vhost
         let listed = Set(queues.map(\.id))
         let isAll = page.isWhole && request.nameFilter.isEmpty
         let settings: [QueueID: QueueInfo]
-        // Only a new list tells whether a missing queue was deleted.
+        // Reuse the cached settings unless they contain a queue that the page lacks. Only a new list shows whether that
+        // queue was deleted or its node is down.
         if let last = recent.withLock({ $0.settings }), last.vhost.exact == vhost.exact,
             .now - last.at < Self.settingsLifetime,
             !isAll || last.queues.keys.allSatisfy(listed.contains)
@@ -91,7 +92,8 @@ extension RemoteEndpoint {
         page.isUnsorted = isUnsorted
     }
 
-    /// Adds the alarms to the nodes that run, from the health check. If the broker has no such check, they stay unknown.
+    /// Fills in the alarms of the running nodes from the health check. If the broker has no such check, the alarms stay
+    /// unknown.
     func addAlarms(to nodes: inout [NodeInfo]) async throws(EndpointError) {
         guard let alarms = try await alarms() else { return }
         for place in nodes.indices where nodes[place].running != false { nodes[place].take(alarms) }
@@ -107,7 +109,8 @@ extension RemoteEndpoint {
         }
     }
 
-    /// Nil if the broker has no such check, or if it fails and names no alarm.
+    /// The alarms that the health check reports; nil if the broker has no such check, or if the check fails without
+    /// naming an alarm.
     private func alarms() async throws(EndpointError) -> [AlarmCheck.Alarm]? {
         var request = HTTPTransport.Request(
             method: .GET, path: "/api/health/checks/alarms", resource: "the alarms", tagNeeded: "management")
@@ -120,8 +123,9 @@ extension RemoteEndpoint {
         }
     }
 
-    /// The connections that the broker tracks for its limits on users: only their names, vhosts, users and nodes. Only
-    /// an administrator may list the users; any other user gets its own connections.
+    /// The connections that the broker tracks to enforce user limits, with only their names, vhosts, users and nodes.
+    /// They are requested per user. Only an administrator may list the users, so anyone else sees only their own
+    /// connections.
     func trackedConnections() async throws(EndpointError) -> [ConnectionInfo] {
         guard let user = try await capabilities().user else { return [] }
         var users = [Named(name: user.name)]
@@ -155,7 +159,7 @@ private struct AlarmCheck: Decodable {
 extension NodeInfo {
     fileprivate mutating func take(_ alarms: [AlarmCheck.Alarm]) {
         let resources = alarms.filter { $0.node == name }.map(\.resource)
-        // "disk" in 3.10, "disk space" in 4.3.
+        // RabbitMQ 3.10 calls the disk resource "disk", and 4.3 calls it "disk space".
         memAlarm = resources.contains("memory")
         diskFreeAlarm = resources.contains { $0.hasPrefix("disk") }
     }

@@ -13,8 +13,8 @@ package import WarrenProxy
 /// await endpoint.shutdown()
 /// ```
 ///
-/// ``RemoteLimits`` bounds the requests in flight; more wait. Redirects are not followed, so credentials reach no
-/// other origin.
+/// ``RemoteLimits`` limits the number of requests in flight, and further requests wait. Redirects are not followed, so
+/// credentials are never sent to another server.
 package final class RemoteEndpoint: Inspecting, Administering {
     /// Returns why no request may be sent now, such as a tunnel that is down; nil if there is no such reason.
     package typealias Obstacle = @Sendable () -> String?
@@ -84,7 +84,8 @@ package final class RemoteEndpoint: Inspecting, Administering {
         return capabilities
     }
 
-    /// The first request to an address that a user typed: any kind of server may listen there.
+    /// Reads the overview and checks that it comes from a broker, because any kind of server may listen at an address
+    /// that the user typed.
     private func firstOverview() async throws(EndpointError) -> Overview {
         let reason: String
         do throws(EndpointError) {
@@ -137,7 +138,8 @@ package final class RemoteEndpoint: Inspecting, Administering {
             do throws(EndpointError) {
                 return (place, try await endpoint.overview())
             } catch .timedOut(let address, _) {
-                // `timedOut` means that a change may have been made. This request only reads.
+                // Callers take `timedOut` to mean that a change may have been made. This request only reads, so report
+                // it as `unreachable`.
                 failure = .unreachable(address, reason: "no answer in time")
             } catch let error where error.isUnanswered {
                 failure = error
@@ -154,6 +156,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
         }
         if areStatisticsOff || areFailing(.nodes) { try await addAlarms(to: &nodes) }
         recent.withLock { $0.downNodes = nodes.filter { $0.running == false }.map(\.name) }
+        // If the versions of the nodes have changed, discard the cached capabilities.
         let listed = Set(nodes.compactMap(\.version))
         if !listed.isEmpty {
             let previous = releases.withLock { exchange(&$0, with: listed) }
@@ -247,6 +250,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
             ReplyTimes.current.get()?.add(reply.time)
             return reply
         } catch {
+            // The broker or the login may have changed by the next request, so discard the cached capabilities.
             if error.isUnanswered || error == .unauthorized(address) { known.withLock { $0 = nil } }
             throw error
         }
@@ -262,7 +266,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
             + "(nginx: $request_uri in proxy_pass; Apache: nocanon and AllowEncodedSlashes NoDecode)"
     }
 
-    /// Requests a path that exists only if its `%2F` has been decoded on the way.
+    /// Detects whether a proxy decodes `%2F`, by requesting a path that exists only after such decoding.
     private func hasDecodingProxy() async throws(EndpointError) -> Bool {
         if let known = decodesSlashes.withLock({ $0 }) { return known }
         let request = HTTPTransport.Request(method: .GET, path: "/api%2Fwhoami", resource: "the user")

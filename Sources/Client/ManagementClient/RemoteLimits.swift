@@ -12,9 +12,10 @@ package struct RemoteLimits: Hashable, Sendable {
 
     /// The default size limit for a reply: 64 MiB.
     package static let defaultLargestReply = 64 << 20
-    /// Reads in flight at once on one endpoint; more wait for their turn. The monitor sends fewer to a busy broker.
+    /// The maximum number of reads in flight on one endpoint. Further reads wait for their turn. The monitor sends
+    /// fewer reads to a busy broker.
     package static let readsInFlight = 12
-    /// The same for changes.
+    /// The maximum number of requests in flight that change the broker.
     static let changesInFlight = 2
     /// How many bytes of an error's body are read.
     static let maxErrorBodySize = 64 << 10

@@ -15,12 +15,13 @@ final class ReplyCache: Sendable {
 
     /// How long a reply is kept by default.
     static let lifetime = Duration.seconds(70)
-    /// For the lists of all queues that are polled seldom, and whose items the caller keeps anyway.
+    /// The lifetime for lists of all queues, which are rarely polled. Caching them for long costs little, because the
+    /// caller keeps their items anyway.
     static let longLifetime = Duration.seconds(900)
 
     private let entries = Mutex<[String: Entry]>([:])
 
-    /// - Parameter convert: Makes the item to keep from one as the broker has sent it.
+    /// - Parameter convert: Converts an item as the broker sent it into the item that is cached and returned.
     func list<Sent: Decodable & Sendable, Item>(
         in body: ByteBuffer, for request: HTTPTransport.Request, lifetime: Duration, convert: (Sent) -> Item
     ) throws(EndpointError) -> RemoteList<Item> {
@@ -37,6 +38,8 @@ final class ReplyCache: Sendable {
         }
         let lastItems = lastList?.items ?? []
         let lastPlaces = Dictionary(zip(last?.itemHashes ?? [], lastItems.indices)) { first, _ in first }
+        // Replace the unchanged objects with `null` so that the decoder skips them, then fill them in from the last
+        // list.
         let unchanged = zip(ranges, hashes).filter { lastPlaces[$0.1] != nil }.map(\.0)
         let changed: RemoteList<Sent?> = try HTTPTransport.decode(
             Self.replacingWithNull(unchanged, in: body), what: request.resource)
@@ -68,7 +71,7 @@ final class ReplyCache: Sendable {
         return hasher.finalize()
     }
 
-    /// Finds the objects in the outermost arrays of a JSON text. The text is not validated, which the decoder does.
+    /// Finds the byte ranges of the objects in the outermost arrays of a JSON text. Validation is left to the decoder.
     private static func objectRanges(in bytes: UnsafeRawBufferPointer) -> [Range<Int>] {
         var ranges: [Range<Int>] = []
         var isInArray = false

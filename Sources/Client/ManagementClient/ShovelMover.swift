@@ -22,7 +22,7 @@ package struct ShovelMover: MessageMoving {
 
     private let endpoints: [RemoteEndpoint]
 
-    /// A mover that asks the first of these endpoints that answers.
+    /// Creates a mover that uses the first of these endpoints that answers.
     package init(endpoints: [RemoteEndpoint]) { self.endpoints = endpoints }
 
     /// Moves messages; see ``MessageMoving``.
@@ -31,17 +31,17 @@ package struct ShovelMover: MessageMoving {
         _ order: MoveOrder, at endpoint: any Inspecting, report: @escaping @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
         guard case .queue(let target) = order.target, order.source == .queue, !order.holdsMessages else {
-            // To an exchange, a shovel would drop unroutable messages.
+            // A shovel that publishes to an exchange would drop unroutable messages.
             throw .notBegun("the move", reason: "a shovel can only move all messages, and only to a queue")
         }
         if let reason = try await MovePlan.read(order, at: endpoint).obstacleToShovel {
             throw .notBegun("the move", reason: reason)
         }
-        // The same name at every endpoint, so that there are never two shovels.
+        // Use the same name at every endpoint, so that a retry cannot create a second shovel.
         let name = "warren.move.\(UInt32.random(in: .min ... .max))"
         var failure = EndpointError.unreachable("the broker", reason: "no address is known")
-        // Skip endpoints that do not answer. If creating the shovel timed out, it would be unknown whether it is
-        // running.
+        // Find a responsive endpoint with a read first. If the request that creates the shovel timed out, it would be
+        // unknown whether the shovel is running.
         let (first, _) = try await RemoteEndpoint.firstOverview(of: endpoints)
         for endpoint in endpoints[first...] {
             do throws(EndpointError) {
@@ -114,7 +114,7 @@ extension RemoteEndpoint {
     /// 3.10 has such replies only for lists.
     private func ready(_ id: QueueID) async throws(EndpointError) -> Int {
         let queue = try await listedQueue(id, withStatistics: false)
-        // Limited, because a broker may send any number and the difference of two must not overflow.
+        // Clamp negative numbers from a faulty broker, so that subtracting two counts cannot overflow.
         return max(0, queue.messagesReady ?? 0)
     }
 
@@ -156,12 +156,13 @@ private struct ShovelBody: Encodable {
     let value: [String: JSONValue]
 
     init(_ order: MoveOrder, to target: String, ready: Int) {
-        // Without a host the shovel speaks to its own node, without a password (RabbitMQ, "URI Specification").
+        // With no host in the URI, the shovel connects directly to its own node and needs no password (RabbitMQ, "URI
+        // Specification").
         let uri = JSONValue.string("amqp:///\(order.from.vhost.percentEncoded)")
         value = [
             "src-protocol": "amqp091", "src-uri": uri, "src-queue": .string(order.from.name),
-            // All messages that are there at the start, or a number. If the number were too large, the shovel would
-            // wait.
+            // Stop after the messages that are ready at the start, or after the requested number. That number is
+            // capped, because the shovel would otherwise wait for more messages.
             "src-delete-after": order.count == MoveOrder.all ? "queue-length" : .integer(min(order.count, ready)),
             "dest-protocol": "amqp091", "dest-uri": uri, "dest-queue": .string(target), "ack-mode": "on-confirm",
         ]

@@ -37,7 +37,7 @@ package struct AMQPAddresses: Sendable {
         }
     }
 
-    /// The addresses that the user gave, or else that of the first endpoint that answers.
+    /// The AMQP addresses that the user gave, or else the listener of the first management endpoint that answers.
     /// - Throws: `noUsableListener` if the broker reports no listener that may be used, or the error of the management API.
     package func find() async throws(EndpointError) -> [AMQPURI] {
         guard named.isEmpty || places.first?.credentials.token != nil else { return named }
@@ -45,7 +45,8 @@ package struct AMQPAddresses: Sendable {
         return try await withToken(named.isEmpty ? [try address(at: places[place], in: overview)] : named, at: place)
     }
 
-    /// The addresses that the user gave, or else that of every endpoint that answers, with the name of its node.
+    /// The AMQP addresses that the user gave, or else the listener and node name of every management endpoint that
+    /// answers.
     package func findAll() async throws(EndpointError) -> [(node: String?, address: AMQPURI)] {
         guard named.isEmpty else { return try await find().map { (nil, $0) } }
         var found: [(node: String?, address: AMQPURI)] = []
@@ -65,8 +66,8 @@ package struct AMQPAddresses: Sendable {
 
     private func withToken(_ addresses: [AMQPURI], at place: Int) async throws(EndpointError) -> [AMQPURI] {
         guard let token = places[place].credentials.token else { return addresses }
-        // RabbitMQ takes the token as the password and ignores the name (https://www.rabbitmq.com/docs/oauth2). A move
-        // compares the name with the `user-id` of messages, so it must be that of the token's user.
+        // RabbitMQ takes the token as the password and ignores the user name (https://www.rabbitmq.com/docs/oauth2).
+        // The name must still be that of the token's user, because a move compares it with the `user-id` of messages.
         let user = try await places[place].endpoint.capabilities().user?.name ?? ""
         let password = try await token.value()
         // If the source of the token fails, the old token is used until it expires.
@@ -82,7 +83,7 @@ package struct AMQPAddresses: Sendable {
         }
     }
 
-    /// The addresses for a dialog, while the console uses this endpoint; nil if none is known.
+    /// Describes, for a dialog, the AMQP addresses that go with this management endpoint; nil if none is known.
     package func describe(at endpoint: String, _ overview: Overview?) -> String? {
         guard named.isEmpty else { return named.map(\.description).joined(separator: " or ") }
         guard let overview, let place = places.first(where: { $0.endpoint.address == endpoint }) else { return nil }
@@ -105,7 +106,8 @@ package struct AMQPAddresses: Sendable {
             uri.hooks = ConnectionHooks(obstacle: place.endpoint.obstacle)
             return uri
         }
-        // If the management API is encrypted, AMQP must be encrypted too.
+        // Use the TLS listener if there is one, unless plain AMQP is available and the management API is itself used
+        // unencrypted over a private connection.
         if let encrypted, plain == nil || place.url.isEncrypted || !isPrivate {
             return uri(encrypted, .init()).using(tls)
         }
@@ -135,8 +137,8 @@ extension AMQPURI {
 
     /// Reads the addresses that the user has written. An address without a login gets `user` and `password`.
     ///
-    /// AMQP has no proxy variable of its own. An address takes that of the `management` URL; without one, amqps counts as
-    /// https and amqp as http.
+    /// AMQP has no proxy variable of its own, so the scheme of the `management` URL chooses between `https_proxy` and
+    /// `http_proxy`. Without that URL, amqps counts as https and amqp as http.
     /// - Throws: If a text is not an AMQP URI, or would send the password unencrypted to another machine.
     package static func read(
         _ texts: [String], user: String = "guest", password: String = "guest", allowsInsecure: Bool,
@@ -148,12 +150,13 @@ extension AMQPURI {
             uri.proxy = try proxies.proxy(for: HostName(uri.host), isEncrypted: isEncrypted)
             return uri
         }
-        let open = addresses.first { $0.tls == nil && !proxies.isPrivate(HostName($0.host)) }
-        if let open, !allowsInsecure { throw Unencrypted(address: open) }
+        let exposed = addresses.first { $0.tls == nil && !proxies.isPrivate(HostName($0.host)) }
+        if let exposed, !allowsInsecure { throw Unencrypted(address: exposed) }
         return addresses
     }
 
-    /// The address with these files where it names none of its own. An address without TLS stays as it is.
+    /// Returns the address with these TLS files as defaults for those that it does not name. An address without TLS is
+    /// returned unchanged.
     func using(_ files: ClientTLSFiles) -> AMQPURI {
         guard var own = tls else { return self }
         own.authorities = own.authorities ?? files.authorities

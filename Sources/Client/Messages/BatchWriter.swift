@@ -31,7 +31,8 @@ final class BatchWriter: Sendable {
         }
     }
 
-    /// Calls `done` once all messages so far are on the disk, or with the reason why they are not. The calls keep their order.
+    /// Calls `done` once all messages added so far are on disk, or with the error that prevented this. The callbacks
+    /// run in the order of the `flush` calls.
     func flush(then done: @escaping @Sendable (MessageFileError?) -> Void) {
         let messages = batch.withLock { exchange(&$0, with: ([], 0)).messages }
         disk.async { [self] in

@@ -6,7 +6,8 @@ internal import WarrenMessagesModel
 
 /// Opens AMQP connections, and proves that each reaches the broker behind a management endpoint.
 ///
-/// If only the management port is tunnelled, another broker may listen on the same AMQP port of this machine.
+/// This is needed because, if only the management port is tunnelled, the AMQP port on this machine may belong to a
+/// different broker.
 struct BrokerProof {
     /// A connection reaches another broker, or that cannot be ruled out.
     struct Unproven: Error {
@@ -22,14 +23,15 @@ struct BrokerProof {
 
     /// The prefix of the names of the temporary queues and of the connections.
     private static let prefix = "warren.proof."
-    /// How long management may take to list a queue that was declared on another node, and a new connection.
+    /// How long the management API may take to list a queue that was declared on another node.
     private static let queuePatience: Duration = .seconds(2)
+    /// How long the management API may take to list a new connection.
     private static let connectionPatience: Duration = .seconds(20)
     private static let interval: Duration = .milliseconds(500)
 
     private let origin: MessageMover.Origin
     private let endpoint: any Inspecting
-    /// Nil if management does not answer.
+    /// Nil if the management API does not answer, or if no proof is needed.
     private var overview: Overview?
     private var mayDeclare = false
 
@@ -40,13 +42,15 @@ struct BrokerProof {
         guard origin != .thisProcess else { return }
         overview = try? await endpoint.overview()
         guard !onlyReads else { return }
-        // Without a majority, a declaration hangs for a minute. Only some users may list the nodes.
+        // Declare a queue only if most nodes are running, because the declaration would otherwise hang for a minute. If
+        // the user may not list the nodes, assume that they are running.
         let nodes = (try? await endpoint.nodes()) ?? []
         let hasMajority = nodes.count { $0.running == false } * 2 < nodes.count
         mayDeclare = nodes.isEmpty || hasMajority
     }
 
-    /// Connects. With `isProven`, only the name of the cluster is compared.
+    /// Opens a connection and checks which broker it reaches. If the address `isProven` already, only the cluster name
+    /// is compared.
     ///
     /// - Throws: ``Unproven``, the `ClientError` of the login, or `EndpointError.cancelled`.
     func open(
@@ -80,7 +84,7 @@ struct BrokerProof {
         }
     }
 
-    /// Declares an exclusive queue, looks for it through management, and deletes it.
+    /// Declares an exclusive queue over AMQP, checks whether the management API sees it, and deletes it.
     private func findQueue(_ name: String, through connection: ClientConnection, in vhost: String) async -> Verdict {
         guard mayDeclare else { return .unknown("declaring a queue is not allowed") }
         do throws(ClientError) {
@@ -101,7 +105,7 @@ struct BrokerProof {
         }
     }
 
-    /// Looks for the connection's name through management.
+    /// Checks whether the management API lists a connection with this name.
     private func findConnection(_ name: String, to uri: AMQPURI) async -> Verdict {
         guard overview?.statisticsDisabled != true else { return .unknown("the broker does not list connections") }
         if let user = try? await endpoint.capabilities().user, !user.has(.monitoring), user.name != uri.user {
@@ -129,8 +133,8 @@ struct BrokerProof {
 extension Overview {
     /// Whether a node of this cluster may announce this name in `connection.start`.
     ///
-    /// Until a RabbitMQ cluster is given a name, each node announces its own: the first part of the node's name, and
-    /// the name of its machine.
+    /// Until a RabbitMQ cluster is given a name, each node announces a different one: the part of its node name before
+    /// the `@`, followed by its machine's host name.
     func mayBeCluster(_ announced: String) -> Bool {
         guard let clusterName, clusterName != announced else { return true }
         func parts(_ name: String) -> (node: Substring, machine: Substring)? {
@@ -150,7 +154,8 @@ extension Overview {
 }
 
 extension EndpointError {
-    /// Converts an error that ends an operation over AMQP. Returns nil if another address is worth trying.
+    /// Converts an error that should end the AMQP operation named by `what`. Returns nil if the operation should be
+    /// tried at another address instead.
     init?(ending what: String, _ error: any Error) {
         switch error {
         case let error as EndpointError: self = error

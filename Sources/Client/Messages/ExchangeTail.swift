@@ -34,6 +34,7 @@ final class ExchangeTail: MessageSource {
     ) async throws -> ExchangeTail {
         let tail = ExchangeTail(order, inbox)
         try await inbox.channel.call(QueueDeclare(queue: tail.queue, exclusive: true, arguments: tail.arguments))
+        // Throws if a policy would make the queue reject publishes.
         _ = try await tail.inspectQueue(at: endpoint)
         try await inbox.consume(tail.queue, prefetch: UInt16(clamping: order.rate), isStream: false)
         inbox.beforeClosing { [weak tail] in try await tail?.deleteQueue(on: $0) }
@@ -51,14 +52,16 @@ final class ExchangeTail: MessageSource {
         return tail
     }
 
-    /// An argument overrides the vhost's default and a policy that happens to match the queue's name.
+    /// The arguments of the temporary queue. They are explicit in order to override the vhost's default queue type and
+    /// any policy that happens to match the queue's name.
     private var arguments: FieldTable {
         [
             "x-queue-type": .string("classic"),
             "x-max-length": .int64(Int64(order.backlog)), "x-max-length-bytes": .int64(Self.backlogBytes),
             // With a policy's `reject-publish`, a full queue would make the broker nack the publishers' messages.
             "x-overflow": .string("drop-head"),
-            // With a policy's dead-letter exchange, the dropped copies would fill a real queue. No queue has this name.
+            // A policy's dead-letter exchange would send the dropped copies to a real queue. Dead-letter them to a
+            // queue that does not exist instead.
             "x-dead-letter-exchange": .string(""), "x-dead-letter-routing-key": .string(queue + ".dropped"),
         ]
     }
@@ -97,23 +100,25 @@ final class ExchangeTail: MessageSource {
             })
     }
 
-    /// RabbitMQ 4.3 nacks the publishes on their way to an exclusive queue that ends with its connection, although the
-    /// other queues have them. Deleting the queue makes that rare, and unbinding it first avoids it. Unbinding has a
-    /// time limit, because a thousand bindings would take longer than the console waits when it quits.
+    /// Unbinds and deletes the temporary queue. If an exclusive queue disappears with its connection, RabbitMQ 4.3
+    /// nacks the publishes on their way to it, although the other queues have received them. Deleting the queue makes
+    /// such nacks rare, and unbinding it first avoids them. Unbinding has a time limit, because a thousand bindings
+    /// would take longer than the console waits when it quits.
     private func deleteQueue(on channel: ClientChannel) async throws(ClientError) {
         let deadline = ContinuousClock.now + Self.unbindTime
-        var left = ArraySlice(status.withLock { $0.plan.bindings })
-        while !left.isEmpty, .now < deadline {
-            try await unbind(Set(left.prefix(Self.unbindBatch)), on: channel)
-            left = left.dropFirst(Self.unbindBatch)
+        var stillBound = ArraySlice(status.withLock { $0.plan.bindings })
+        while !stillBound.isEmpty, .now < deadline {
+            try await unbind(Set(stillBound.prefix(Self.unbindBatch)), on: channel)
+            stillBound = stillBound.dropFirst(Self.unbindBatch)
         }
         try await channel.call(QueueDelete(queue: queue))
     }
 
     // MARK: Watching
 
-    /// Follows the exchange's bindings and counts what is dropped. If the bindings cannot be read, the tail ends: the
-    /// copy of a binding that was removed would hide unroutable messages.
+    /// Keeps the queue's bindings in step with the exchange's other bindings, and counts dropped messages. If the
+    /// bindings cannot be read, the tail ends, because an outdated binding would keep routing messages that should be
+    /// reported as unroutable.
     private func watch(_ endpoint: any Inspecting) async {
         var checks = 0
         // How many messages have left the queue, whether they were delivered or dropped.

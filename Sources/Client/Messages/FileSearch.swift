@@ -3,7 +3,8 @@ internal import Synchronization
 internal import WarrenManagementModel
 internal import WarrenMessagesModel
 
-/// The messages of a file that pass a filter. It reads only a little ahead of what is taken, so a file may have any size.
+/// The messages in a file that match a filter. The search stays only a little ahead of the caller, so the file may have
+/// any size.
 final class FileSearch: MessageSource {
     private struct Contents {
         var found: [ReadMessage] = []
@@ -13,7 +14,7 @@ final class FileSearch: MessageSource {
         var isClosed = false
     }
 
-    /// The search pauses while the messages that wait have this many bytes.
+    /// The search pauses while the matches that the caller has not dequeued exceed this many bytes.
     private static let maxWeight = 1 << 20
     /// How long the search sleeps before it checks again whether messages were taken.
     private static let pauseSeconds = 0.05
@@ -23,7 +24,7 @@ final class FileSearch: MessageSource {
     init(path: String, only selection: MessageSelection) throws(MessageFileError) {
         let reader = try MessageFileReader(path: path)
         let restored = TakenFile(path: path)?.restored ?? []
-        // A thread of its own, because the search keeps it busy for as long as a minute.
+        // Use a dedicated thread, because the search can keep a thread busy for a minute.
         Thread.detachNewThread { [self] in
             do throws(MessageFileError) { try search(reader, skipping: restored, selection) } catch {
                 contents.withLock { $0.failure = error.description }

@@ -7,12 +7,12 @@ internal import WarrenMessagesModel
 
 /// The messages of a file, for a restore.
 ///
-/// A progress note records the line up to which all messages are confirmed. If the same restore is started again, it
-/// continues there, even if the process was killed. A note applies to one version of the file, one target and one
-/// selection. Any other restore starts at the first line.
+/// A small progress file, the "note", records the line up to which all messages are confirmed. If the same restore is
+/// started again, it continues there, even if the process was killed. A note applies to one version of the file, one
+/// target and one selection. Any other restore starts at the first line.
 final class FileSource: MoveSource, @unchecked Sendable {
-    /// After this many lines the event loop gets to send their messages, so that the broker works while the next ones
-    /// are read.
+    /// After this many lines, reading yields to the event loop. The loop then sends the messages, so that the broker
+    /// can work while the next lines are read.
     private static let linesPerTurn = 50
 
     private let loop: any EventLoop
@@ -23,7 +23,8 @@ final class FileSource: MoveSource, @unchecked Sendable {
     private let notePath: String
     private var note: Int32
     private let firstLine: Int
-    /// The lines that were supplied and are not settled. A message's tag is its line.
+    /// The numbers of the lines that were passed to the run and are not settled yet. A message's delivery tag is its
+    /// line number.
     private var open = CircularBuffer<Int>()
     /// The lines that are confirmed although an earlier line is still open.
     private var ahead: [Int] = []
@@ -32,12 +33,13 @@ final class FileSource: MoveSource, @unchecked Sendable {
     private var notedLine: Int
     private var isAtEnd = false
     private var damage: String?
-    /// Nil unless the messages exist only in this file.
+    /// Records which lines were restored, for a file that holds the only copy of its messages; nil for any other file.
     private var taken: TakenFile?
-    /// The lines that earlier restores have published, and those that this one has.
+    /// The lines that earlier restores have published.
     private let skipped: IndexSet
+    /// The lines that this restore has published.
     private var restored = IndexSet()
-    /// The line at which the marker of the taken file was last written.
+    /// The value of `nextLine` when ``saveMarker()`` last ran.
     private var markedLine = 0
 
     /// `target` is the address of the broker. After the initializer, the source may be used only on `loop`.
@@ -53,7 +55,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
         FileManager.default.createPrivateDirectory(file.notes)
         taken = TakenFile(path: file.path)
         skipped = taken?.restored ?? (file.firstLine == nil ? notes.skippedLines : [])
-        // The marker of a taken file says which lines are still to be restored.
+        // A `TakenFile` has its own record of the restored lines, so the progress note is ignored.
         let noted = taken == nil ? notes.nextLine : nil
         firstLine = max(1, file.firstLine ?? noted ?? 1)
         lastLine = firstLine - 1
@@ -86,7 +88,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
         run.soon(run.goOn)
     }
 
-    /// Returns why the note could not be written.
+    /// Writes `nextLine` to the progress note. Returns an error text on failure, and nil on success.
     private func noteProgress() -> String? {
         guard notedLine != nextLine else { return nil }
         // Twelve digits with leading zeros, so that each note overwrites the previous one completely.
@@ -98,7 +100,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
         return nextLine - markedLine >= MoveOrder.window ? saveMarker() : nil
     }
 
-    /// Returns why the marker could not be written.
+    /// Saves which lines were restored. Returns an error text on failure, and nil on success.
     private func saveMarker() -> String? {
         markedLine = nextLine
         taken?.restored.formUnion(restored)
@@ -158,7 +160,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
         tally.problem = tally.problem ?? damage ?? noteProblem
         if isAtEnd, open.isEmpty { unlink(notePath) }
         if !isExhausted || !open.isEmpty { tally.nextLine = nextLine }
-        // The next restore publishes these again.
+        // Lines that were confirmed beyond `nextLine` count as unsure, because the next restore publishes them again.
         if taken == nil { tally.unsure += ahead.count { $0 > nextLine } }
         close(note)
         note = -1

@@ -2,9 +2,12 @@ internal import WarrenAMQP
 internal import WarrenMessagesModel
 
 extension HeaderChange {
-    /// Drops the broker's own counters, which would go on counting in the new queue; RabbitMQ 4.3 counts every read.
-    /// Renames `CC`, which would send the message to other queues again (RabbitMQ, "Sender-selected Distribution"). The
-    /// new names sort as the old ones do: RabbitMQ 4 sorts headers, and a returned message must look as it was sent.
+    /// Decides what happens to a header when its message is published again.
+    ///
+    /// The broker's own counters are dropped, because they would go on counting in the new queue (RabbitMQ 4.3 counts
+    /// every read). `CC` and `BCC` are renamed, because they would route the message to other queues again (RabbitMQ,
+    /// "Sender-selected Distribution"). The new names keep the sort order of the old ones, because RabbitMQ 4 sorts
+    /// headers and a returned message must look as it was sent.
     static func forRepublishing(_ name: UnsafeRawBufferPointer) -> HeaderChange {
         switch name.count {
         case 2 where name.elementsEqual("CC".utf8): .rename("CC-moved")
@@ -16,7 +19,8 @@ extension HeaderChange {
         }
     }
 
-    /// The same for a message that is sent back with a new ``MoveOrder/previousDeathsHeader``.
+    /// Like ``forRepublishing(_:)``, for a dead letter that is sent back to its origin. Its death headers are dropped
+    /// too, because a new ``MoveOrder/previousDeathsHeader`` replaces them.
     static func forSendingBack(_ name: UnsafeRawBufferPointer) -> HeaderChange {
         let text = String(decoding: name, as: UTF8.self)
         return ReadMessage.isDeathHeader(text) || text == MoveOrder.previousDeathsHeader ? .drop : forRepublishing(name)

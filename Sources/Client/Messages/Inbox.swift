@@ -4,8 +4,8 @@ internal import WarrenAMQPClient
 internal import WarrenManagementModel
 internal import WarrenMessagesModel
 
-/// Keeps the deliveries of one consumer until they are taken, and acknowledges them only then. With the consumer's
-/// prefetch, that limits what the broker sends.
+/// Buffers the deliveries of one consumer, and acknowledges them only after they are dequeued. Together with the
+/// consumer's prefetch count, this limits how much the broker sends.
 final class Inbox: Sendable {
     typealias CleanUp = @Sendable (ClientChannel) async throws -> Void
 
@@ -21,12 +21,13 @@ final class Inbox: Sendable {
         var closing: Task<Void, Never>?
     }
 
-    /// Large bodies delay the acknowledgements, so that they cannot fill the network.
+    /// The limit for the data rate. Acknowledgements are delayed to enforce it, so that large bodies cannot saturate
+    /// the network.
     private static let bytesPerSecond = 8 << 20
-    /// The most bytes that may wait. The prefetch count is not a hard limit: RabbitMQ 3.10 delivers a stream's chunk
-    /// whole.
+    /// The maximum size of the buffered messages, in bytes. The prefetch count alone is not a hard limit, because
+    /// RabbitMQ 3.10 delivers a stream in whole chunks.
     private static let maxWeight = 128 << 20
-    /// Caps the size that a message counts with, so that a wrong size in its header cannot overflow the sum.
+    /// The most bytes that are counted for one message, so that a wrong size in its header cannot overflow the sum.
     private static let maxCountedBytes = 1 << 30
     private static let cleanUpTime = Duration.seconds(2)
 
@@ -42,7 +43,7 @@ final class Inbox: Sendable {
     /// How many messages have arrived.
     var received: Int { contents.withLock { $0.received } }
 
-    /// Sets what is done on a new channel before the connection closes, whatever ends the reading.
+    /// Registers a clean-up that runs on a new channel before the connection closes, however the reading ends.
     func beforeClosing(_ cleanUp: @escaping CleanUp) { contents.withLock { $0.cleanUp = cleanUp } }
 
     func consume(
@@ -72,7 +73,7 @@ final class Inbox: Sendable {
         if weight > Self.maxWeight { fail("the broker sent more than \(Self.maxWeight >> 20) MiB at once") }
     }
 
-    /// Ends the reading and closes the connection; the first reason counts.
+    /// Ends the reading and closes the connection. If this is called more than once, the first reason is kept.
     func fail(_ reason: String) { _ = end(with: .ended(reason)) }
 
     /// See ``MessageSource/dequeue(atMost:)``. Each message is acknowledged no sooner than `hold` after it is taken.
@@ -86,6 +87,7 @@ final class Inbox: Sendable {
             contents.weight -= taken.reduce(0) { $0 + $1.message.weight }
             let bytes = taken.reduce(0) { $0 + min($1.message.size, Self.maxCountedBytes) }
             let now = ContinuousClock.now
+            // When these bytes would have been transferred at `bytesPerSecond`, after those of earlier calls.
             let sent = max(now, contents.dueAt - hold) + .seconds(1) * bytes / Self.bytesPerSecond
             contents.dueAt = sent + hold
             channel.onLoop(afterNanoseconds: UInt64((contents.dueAt - now) / .nanoseconds(1))) { [weak self] _ in
@@ -105,7 +107,7 @@ final class Inbox: Sendable {
 
     func close() async { await end(with: .cancelled)?.value }
 
-    /// Returns the task that closes the connection.
+    /// Records why the reading has ended, unless it had ended before. Returns the task that closes the connection.
     private func end(with failure: EndpointError) -> Task<Void, Never>? {
         contents.withLock { contents in
             guard contents.failure == nil else { return contents.closing }

@@ -46,7 +46,7 @@ extension MessageMover: MessageReading {
         do { found = try await addresses() } catch {
             throw error.isAMQPUnavailable ? .notBegun(what, reason: error.message) : error
         }
-        // A read-only console reads streams too.
+        // A read-only console may read streams, so the proof for a stream must not declare a queue.
         let proof = await BrokerProof(origin, at: endpoint, onlyReads: isStream)
         var failure = EndpointError.notBegun(what, reason: "no AMQP address is known")
         for var uri in found {

@@ -9,8 +9,9 @@ package import WarrenMessagesModel
 ///
 /// Properties and headers stay the same, byte for byte, with these exceptions. The broker's own counters are removed
 /// (`x-acquired-count`, `x-delivery-count`). `CC` and `BCC` become `CC-moved` and `BCC-moved`, or the message would be
-/// copied again. Sending back moves the deaths into ``MoveOrder/previousDeathsHeader``. A message with another user's
-/// `user-id` is moved only by a user with the tag `impersonator`, because RabbitMQ refuses it from any other.
+/// copied again. When a dead letter is sent back, its death headers move into ``MoveOrder/previousDeathsHeader``. A
+/// message with another user's `user-id` is moved only by a user with the tag `impersonator`, because RabbitMQ refuses
+/// it from any other.
 package final class MessageMover: MessageMoving {
     /// Returns the broker's AMQP addresses. Called for each move, because nodes come and go.
     package typealias Addresses = @Sendable () async throws(EndpointError) -> [AMQPURI]
@@ -28,7 +29,8 @@ package final class MessageMover: MessageMoving {
 
     let addresses: Addresses
     let origin: Origin
-    /// The endpoint, address and vhost of each proof for reading a stream. Such a proof takes seconds.
+    /// The combinations of management endpoint, AMQP address and vhost that have passed a ``BrokerProof``. Readers of
+    /// streams skip the proof for these, because their read-only proof takes seconds.
     let provenForStreams = Mutex<Set<[String]>>([])
     private let fallback: (any MessageMoving)?
 
@@ -40,8 +42,9 @@ package final class MessageMover: MessageMoving {
         self.fallback = fallback
     }
 
-    /// The addresses for another AMQP client, such as a drill, each with this vhost or else with its own. An address
-    /// that the user has named is returned even if it is down now, because it may work later.
+    /// Checks the broker's addresses and returns them for another AMQP client, such as a drill. If `vhost` is given, it
+    /// replaces the vhost of each address. An address that the user has named is returned even if it is down now,
+    /// because it may work later.
     ///
     /// - Throws: If an address reaches another broker than `endpoint`, or may do so.
     package func provenAddresses(
@@ -70,7 +73,7 @@ package final class MessageMover: MessageMoving {
         fileprivate let endpoint: any Inspecting
         fileprivate let vhost: String
 
-        /// The broker of this mover and this endpoint.
+        /// Creates a destination from the other broker's mover and management endpoint.
         package init(_ mover: MessageMover, at endpoint: any Inspecting, vhost: String) {
             self.mover = mover
             self.endpoint = endpoint
@@ -78,8 +81,8 @@ package final class MessageMover: MessageMoving {
         }
     }
 
-    /// Moves messages; see ``MessageMoving``. Listed messages can only be copied here. Only the reader that holds them
-    /// can remove them.
+    /// Moves messages; see ``MessageMoving``. Messages in the order's `listed` can only be copied by this method,
+    /// because only the ``QueueHold`` that read them can acknowledge them.
     /// - Throws: If no address answers, or if the broker refuses to begin.
     package func move(
         _ order: MoveOrder, at endpoint: any Inspecting, report: @escaping @Sendable (MoveTally) -> Void
@@ -101,7 +104,8 @@ package final class MessageMover: MessageMoving {
         }
     }
 
-    /// Carries out a plan that was just read, with the same guarantees. `destination` must be that of the plan.
+    /// Like ``move(_:at:report:)``, for a plan that was just read. `destination` must be the one that the plan was read
+    /// for.
     package func move(
         _ plan: MovePlan, at endpoint: any Inspecting, to destination: Destination?,
         report: @escaping @Sendable (MoveTally) -> Void

@@ -15,7 +15,7 @@ struct MoveLedger {
     }
 
     private enum State: Hashable {
-        /// It was published, and is unanswered or confirmed.
+        /// It was published, and is either confirmed or still waiting for its confirm.
         case taken
         /// It was unroutable.
         case returned
@@ -44,15 +44,16 @@ struct MoveLedger {
     private var firstHeld: UInt64?
     /// Whether messages are copied instead of moved.
     private let keeps: Bool
-    /// How many more may be acknowledged while the queue still delivers; nil for any number. After each acknowledgement
-    /// the broker delivers another message, which may be more than were ordered.
+    /// How many more messages may be acknowledged while the queue still delivers; nil for no limit. Each
+    /// acknowledgement lets the broker deliver another message, so without a limit it could deliver more than the user
+    /// asked to move.
     private var allowance: Int?
 
     /// The progress so far.
     private(set) var tally = MoveTally()
-    /// Messages published and not answered yet.
+    /// The number of published messages that the target has neither confirmed nor refused yet.
     private(set) var unanswered = 0
-    /// Messages published and not settled in their queue: these may be at both places.
+    /// The number of published messages that are not settled in their source queue, and so may exist in both places.
     var unsettled: Int { published.count }
     /// The tags of the messages whose copies were confirmed; empty for a move.
     private(set) var copied: [UInt64] = []
@@ -64,7 +65,7 @@ struct MoveLedger {
         self.allowance = allowance
     }
 
-    /// Messages that are being moved or have been moved.
+    /// The number of messages that are being moved or have been moved.
     private(set) var taken = 0
 
     /// Whether deliveries are held that must be requeued.
@@ -97,7 +98,7 @@ struct MoveLedger {
         return true
     }
 
-    /// All messages that have no answer yet stay in their queue, whatever the answer will be.
+    /// Marks all unconfirmed messages as unsure. They stay in their source queue even if a confirm arrives later.
     mutating func doubtUnanswered() {
         for place in published.indices where published[place].isWaiting { stay(place, .unsure) }
     }
@@ -129,8 +130,8 @@ struct MoveLedger {
     /// one.
     mutating func holdAcknowledgements() { allowance = 0 }
 
-    /// The queue has stopped delivering, so acknowledgements wait no longer. Returns those that had to wait, even for
-    /// messages that follow unanswered ones.
+    /// Call this once the queue has stopped delivering. Returns the acknowledgements that were held back, including
+    /// those of confirmed messages that come after unconfirmed ones.
     mutating func deliveriesEnded() -> [Acknowledgement] {
         allowance = nil
         var acknowledgements = settle()
@@ -171,6 +172,7 @@ struct MoveLedger {
                 copied.append(next.tag)
                 firstHeld = min(firstHeld ?? next.tag, next.tag)
             } else if let firstHeld, firstHeld < next.tag {
+                // A `multiple` acknowledgement would also remove the earlier message that must stay.
                 acknowledgements.append(Acknowledgement(tag: next.tag, multiple: false))
                 allowance? -= 1
             } else {

@@ -31,15 +31,17 @@ extension MoveRun {
         let channel = try await consuming?.connection.openChannel()
         let start = try await channel?.count(order.from.name)
         if let waiting = start?.ready {
-            // Otherwise the move might never end: messages may fail at the target and come back, and publishers may keep up.
+            // Move at most the messages that are ready now. Otherwise the move might never end, because moved messages
+            // may fail at the target and come back, and publishers may keep adding new ones.
             order.count = min(order.count, waiting)
-            // A message that is delivered and requeued may lose its place, and count towards a delivery limit.
+            // Do not consume more messages than the target has room for. The surplus would be requeued, which may
+            // change its order and count towards a delivery limit.
             if let queue = plan.targetQueue, let capacity = plan.capacity(of: queue), let room = broker?.room,
-                let spare = room.spareLength(of: queue.queue, capacity), spare < order.count,
-                order.selection.isEmpty || spare == 0
+                let freeSlots = room.spareLength(of: queue.queue, capacity), freeSlots < order.count,
+                order.selection.isEmpty || freeSlots == 0
             {
                 broker?.cutShort = room.reasonToStop(at: queue.queue, capacity)
-                order.count = spare
+                order.count = freeSlots
             }
         }
         if case .file(let path) = order.target {
@@ -74,8 +76,8 @@ extension MoveRun {
             }
         }
         let user = end.uri.hasExternalLogin ? nil : end.uri.user
-        // The user of the management API need not be that of the AMQP address. If in doubt, messages of other users
-        // stay.
+        // The management API's user may differ from the AMQP user, so its `impersonator` tag counts only if the names
+        // match. Without that tag, messages with another `user-id` are not moved.
         let managementUser = try? await end.endpoint.capabilities().user
         let isImpersonator = managementUser?.isImpersonator == true && managementUser?.name == user
         return (

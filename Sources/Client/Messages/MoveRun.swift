@@ -19,7 +19,8 @@ final class MoveRun: @unchecked Sendable {
     private static let roomPatience: TimeAmount = .seconds(10)
     private static let reportInterval: TimeAmount = .milliseconds(200)
 
-    /// While permissions are checked, messages are read ahead up to this many bytes, so that the next check covers many keys.
+    /// While a permission check is running, up to this many bytes of messages are read ahead, so that the next check
+    /// can cover many routing keys at once.
     private static let maxReadAheadBytes = 4 << 20
     private static let maxCheckedPermissions = 100_000
 
@@ -32,7 +33,7 @@ final class MoveRun: @unchecked Sendable {
         var room: TargetRoom
         let meter: QueueMeter
         let probe: PermissionProbe
-        /// Why the order's count is lower than the user's; nil if it is not.
+        /// Why fewer messages are moved than the user asked for; nil if the count was not reduced.
         var cutShort: String?
     }
 
@@ -62,16 +63,18 @@ final class MoveRun: @unchecked Sendable {
     private var ledger: MoveLedger
     /// When a message last arrived, or was confirmed or refused.
     private var heardAt = NIODeadline.now()
-    /// Why the first postponed delivery waits; nil if it waits only for the window.
+    /// The lack of room at the target that the first postponed delivery is waiting on; nil if there is none.
     private var shortage: TargetRoom.Shortage?
     private var isMeasuring = false
     /// The permissions that the broker was asked about. The router knows which of them are missing.
     private var checkedPermissions: Set<WritePermission> = []
-    /// Whether the first postponed delivery waits for such an answer, and how many bytes have arrived meanwhile.
+    /// Whether the first postponed delivery is waiting for a permission check.
     private var isCheckingPermissions = false
+    /// The bytes that have arrived since the last permission check began.
     private var readAheadBytes = 0
     private var caveats = MoveCaveats()
-    /// The exchanges that messages have kept, because these led only to their queues.
+    /// The original exchanges through which messages were published again, because these exchanges routed only to the
+    /// target queues. They are checked for new bindings after the move.
     private var keptExchanges: Set<ExactName> = []
     private var hasBegun = false
     private var isTaking = true
@@ -81,8 +84,9 @@ final class MoveRun: @unchecked Sendable {
     private var problem: String?
     /// Deliveries that arrived while the window or the target was full.
     private var postponed = CircularBuffer<(delivery: KeptDelivery, message: ReadMessage)>()
-    /// The messages that the source has given, and how many were sent back to each queue.
+    /// The number of messages received from the source.
     private var received = 0
+    /// The number of dead letters that were sent back to each origin queue.
     private var destinations: [ExactName: Int] = [:]
     private var reported: MoveTally?
     private var waiter: (isOver: @Sendable () -> Bool, continuation: CheckedContinuation<Void, Never>)?
@@ -146,7 +150,7 @@ final class MoveRun: @unchecked Sendable {
         await target.finish()
         if let meter, tally.moved > 0 {
             let (plan, exchanges) = await onLoop { [self] in (router.plan, keptExchanges) }
-            // A task of its own, because a move that was stopped still reports.
+            // Use a new task, so that this check also runs after the move was cancelled.
             tally.caveats.lateSubscribers = await Task {
                 try? await plan.lateSubscribers(of: exchanges, at: meter.endpoint)
             }.value
@@ -157,7 +161,8 @@ final class MoveRun: @unchecked Sendable {
 
     // MARK: Permissions
 
-    /// False if the move has ended, so that no message may be read.
+    /// Checks the permission that the plan requires before any message is read. Returns false if the move has ended,
+    /// for that or any other reason.
     private func hasRequiredPermission() async -> Bool {
         await onLoop { [self] in
             if let required = router.plan.requiredPermission { checkPermissions(startingWith: required) }
@@ -197,7 +202,8 @@ final class MoveRun: @unchecked Sendable {
         goOn()
     }
 
-    /// Whether the postponed deliveries leave room for more.
+    /// Whether to keep reading from the source. Postponed deliveries pause the reading, except for a limited read-ahead
+    /// during a permission check.
     private var readsOn: Bool {
         guard isCheckingPermissions else { return postponed.isEmpty }
         return postponed.count < MoveOrder.window && readAheadBytes < Self.maxReadAheadBytes
@@ -235,7 +241,7 @@ final class MoveRun: @unchecked Sendable {
     func answer(_ number: UInt64, multiple: Bool, isConfirm: Bool) {
         loop.preconditionInEventLoop()
         guard safety.guardsTarget else { return settle(number, multiple: multiple, isConfirm: isConfirm) }
-        // A message that the target could drop leaves its queue only once its copy is on the disk.
+        // If the target could drop a message, acknowledge it at the source only once its safety copy is on disk.
         safety.flush { [self] failure in
             soon { [self] in
                 if let failure {
@@ -258,14 +264,14 @@ final class MoveRun: @unchecked Sendable {
     /// The broker has returned a message.
     func comeBack(_ message: ClientMessage) {
         loop.preconditionInEventLoop()
-        // The properties follow the class, the weight and the body size.
+        // Skip the content header's class ID, weight and body size (12 bytes) to get the properties.
         let properties = UnsafeRawBufferPointer(rebasing: message.header.dropFirst(12))
         if let fingerprint = fingerprint(message.published.routingKey, properties, message.body),
             ledger.comeBack(fingerprint: fingerprint)
         {
             return
         }
-        // Any message without an answer may be the returned one.
+        // The returned message cannot be identified, so it may be any of the unconfirmed ones.
         ledger.doubtUnanswered()
         switch order.target {
         // LavinMQ also returns a message that a full queue refuses.
@@ -275,7 +281,7 @@ final class MoveRun: @unchecked Sendable {
         }
     }
 
-    /// Takes the postponed deliveries that can go now, and asks for more.
+    /// Handles the postponed deliveries that no longer have to wait, and asks the source for more.
     @Sendable func goOn() {
         loop.preconditionInEventLoop()
         guard !isFinished else { return }
@@ -318,7 +324,7 @@ final class MoveRun: @unchecked Sendable {
 
     // MARK: On the loop
 
-    /// Whether the window is full: its messages may be at both places if the process is killed.
+    /// Whether the limit for unsettled messages is reached. The limit bounds the duplicates if the process is killed.
     private var isFull: Bool { ledger.unsettled >= MoveOrder.window }
 
     /// Decodes as much of a message as the plan needs.
@@ -360,6 +366,7 @@ final class MoveRun: @unchecked Sendable {
         if let reason = shortage.reason, !shortage.mayPass || NIODeadline.now() - heardAt > Self.roomPatience {
             let mustArrive =
                 order.conversionLeg == .back || !router.plan.losses(returning: message, isHeld: false).isEmpty
+            // The message cannot safely stay, so retry with the room that was left free for other publishers.
             if mustArrive, publishing?.room.leavesHeadroom == true {
                 publishing?.room.leavesHeadroom = false
                 self.shortage = nil
@@ -370,7 +377,8 @@ final class MoveRun: @unchecked Sendable {
         return false
     }
 
-    /// Measures the queue that lacks room, once all published messages count in its length.
+    /// Measures the target queue that lacks room. Does nothing while confirms are outstanding, because the queue's
+    /// length might not include those messages yet.
     private func measure() {
         guard wantsMore, !isMeasuring, ledger.unanswered == 0, let request = shortage?.request, let publishing else {
             return
@@ -391,8 +399,8 @@ final class MoveRun: @unchecked Sendable {
         }
     }
 
-    /// Gives a message to the target; returns the reason if it stays. If it must wait, this sets `shortage` or
-    /// `isCheckingPermissions`.
+    /// Passes a message to the target, or returns why it stays in its queue. If the message must wait, this returns nil
+    /// and sets `shortage` or `isCheckingPermissions`.
     private func passOn(_ delivery: ClientChannel.Delivery, _ message: ReadMessage) throws(WireError) -> StayReason? {
         let placement: Placement
         switch router.decide(message) {
@@ -428,7 +436,8 @@ final class MoveRun: @unchecked Sendable {
         return nil
     }
 
-    /// Writes the properties to publish into ``properties``. Returns how many of those bytes the broker removes again.
+    /// Writes the properties to publish into ``properties``. Returns the size of the added `BCC` header, which the
+    /// broker removes before it stores the message.
     private func rewriteProperties(
         of header: UnsafeRawBufferPointer, _ message: ReadMessage, for placement: Placement
     ) throws(WireError) -> Int {
@@ -443,7 +452,7 @@ final class MoveRun: @unchecked Sendable {
         if !keys.isEmpty { added["BCC"] = .array(keys.map(FieldValue.bytes)) }
         properties.reset()
         try ContentHeader.rewriteProperties(of: header, into: &properties, adding: added, change)
-        // The name with its length, then the type and the length of the array and of each string.
+        // The header's name takes 4 bytes. The array and each string in it take 5 bytes for their type and length.
         return keys.isEmpty ? 0 : keys.reduce(4 + 5) { $0 + 5 + $1.count }
     }
 
@@ -513,8 +522,8 @@ final class MoveRun: @unchecked Sendable {
         return holdsAll || hasSeenAll
     }
 
-    /// Whether as many messages were looked at as the order allows. With a selection, that is all that were ready at the
-    /// beginning: later ones may be those that were just moved, and have failed again.
+    /// Whether the move has examined as many messages as the order allows. With a selection, the limit is the number
+    /// that were ready at the start, because later ones may be messages that were just moved and have failed again.
     private var hasSeenAll: Bool {
         source.readyAtStart.map { ledger.tally.seen >= (order.selection.isEmpty ? order.count : $0) } ?? false
     }
@@ -559,7 +568,7 @@ final class MoveRun: @unchecked Sendable {
 }
 
 extension UnsafeRawBufferPointer {
-    /// `contains` for a text that is not empty, with the C library's fast search.
+    /// Whether the buffer contains `text`, which must not be empty. Uses `memchr` for speed.
     fileprivate func has(_ text: [UInt8]) -> Bool {
         guard var start = baseAddress, let end = baseAddress?.advanced(by: count - text.count + 1) else { return false }
         while start < end, let found = memchr(start, Int32(text[0]), end - start) {

@@ -4,11 +4,12 @@ internal import WarrenAMQPClient
 internal import WarrenManagementModel
 internal import WarrenMessagesModel
 
-/// Where a ``MoveRun`` takes its messages from. Everything but the `async` calls belongs to the run's event loop.
+/// Where a ``MoveRun`` takes its messages from. All members except the `async` ones must be used on the run's event
+/// loop.
 protocol MoveSource: AnyObject, Sendable {
-    /// How many messages may be acknowledged while it still delivers; nil for any number. See ``MoveLedger``.
+    /// How many messages may be acknowledged while the source still delivers; nil for no limit. See ``MoveLedger``.
     var allowance: Int? { get }
-    /// Whether it has nothing more to give.
+    /// Whether the source has no more messages.
     var isExhausted: Bool { get }
     /// How many messages a queue had ready when the move began; nil for any other source.
     var readyAtStart: Int? { get }
@@ -20,15 +21,16 @@ protocol MoveSource: AnyObject, Sendable {
     func steer(isReading: Bool)
     /// Called a few times a second.
     func tick(_ run: MoveRun)
-    /// Returns once no more messages come.
+    /// Stops the deliveries, and returns once no more can arrive.
     func stop(for run: MoveRun) async throws(ClientError)
-    /// The target has a message; with `multiple`, it also has all earlier ones.
+    /// Called when the target has confirmed a message; with `multiple`, also all earlier ones.
     func acknowledge(_ tag: UInt64, multiple: Bool)
-    /// A message stays, and another try would not change that.
+    /// Called for a message that is not moved, and that a retry would not move either.
     func passOver(_ tag: UInt64)
-    /// Returns once the acknowledgements have arrived. The `held` other messages go back to their queue.
+    /// Requeues the `held` messages that were not moved, and returns once the broker has processed all
+    /// acknowledgements.
     func end(puttingBack held: Int, _ safety: SafetyCopy) async throws(ClientError)
-    /// Releases the run, and adds to the tally what only the source knows.
+    /// Drops any references to the run, and adds to the tally what only the source knows.
     func finish(_ tally: inout MoveTally)
 }
 
@@ -48,11 +50,11 @@ extension MoveSource {
 final class QueueSource: MoveSource {
     /// How long a queue may deliver nothing before it is asked whether anything is left.
     private static let quiet: TimeAmount = .milliseconds(250)
-    /// How long a queue may deliver nothing before its remaining messages count as out of reach, if there is a reason
-    /// for it: another consumer, or all that may be held is held.
+    /// How long a non-empty queue may deliver nothing before the move gives up, if the silence has a likely cause: the
+    /// queue has another consumer, or held messages have used up the prefetch count.
     private static let longQuiet: TimeAmount = .seconds(15)
-    /// The same without such a reason. RabbitMQ 4.3 on a busy machine (load 18 on two cores) took over 15 s to deliver
-    /// the first message of a quorum queue.
+    /// Like `longQuiet`, if the silence has no known cause. RabbitMQ 4.3 on a busy machine (load 18 on two cores) took
+    /// over 15 s to deliver the first message of a quorum queue.
     static let maxQuiet: TimeAmount = .seconds(60)
     /// How many `basic.get` requests may await a reply at once.
     private static let maxOpenGets = 32
@@ -61,7 +63,7 @@ final class QueueSource: MoveSource {
     private let order: MoveOrder
     private let channel: ClientChannel
     private let usesGet: Bool
-    /// The queue when the move began.
+    /// The queue's counts when the move began.
     private let start: (ready: Int, consumers: Int)
     private let state: NIOLoopBoundBox<State>
 
@@ -80,7 +82,7 @@ final class QueueSource: MoveSource {
         self.channel = channel
         self.start = start
         state = .makeBoxSendingValue(State(), eventLoop: channel.eventLoop)
-        // A prefetch of 0 would mean no limit.
+        // Do not consume for a count of 0, because a prefetch count of 0 means no limit.
         usesGet = isAutoDelete || order.count == 0
     }
 
@@ -109,7 +111,7 @@ final class QueueSource: MoveSource {
         try await channel.call(BasicConsume(queue: order.from.name, consumerTag: Self.consumerTag))
     }
 
-    /// Sends no more `basic.get` than a consumer would get deliveries.
+    /// In `basic.get` mode, requests more messages, but no more than a consumer's prefetch count would allow.
     func supply(_ run: MoveRun) {
         while usesGet, run.takesMore, !state.value.gets.foundEmpty, state.value.gets.open < Self.maxOpenGets,
             state.value.gets.sent < start.ready,
@@ -118,7 +120,7 @@ final class QueueSource: MoveSource {
             state.value.gets.sent += 1
             state.value.gets.open += 1
             channel.ask(BasicGet(queue: order.from.name)) { [self] reply in
-                // The message follows `basic.get-ok`.
+                // After `basic.get-ok`, the message goes to `onDelivery`, which counts the request as answered.
                 if case .success(.basicGetOK) = reply { return }
                 state.value.gets.open -= 1
                 state.value.gets.foundEmpty = true
@@ -195,7 +197,8 @@ final class QueueSource: MoveSource {
     }
 }
 
-/// Messages that were read before. If a reader holds them, it acknowledges them.
+/// A list of messages that were read earlier. If a ``QueueHold`` still holds them, they are acknowledged through that
+/// hold.
 final class ListedSource: MoveSource {
     private let messages: [ReadMessage]
     private let hold: QueueHold?
@@ -218,7 +221,7 @@ final class ListedSource: MoveSource {
     var isExhausted: Bool { state.value.supplied == messages.count }
 
     func supply(_ run: MoveRun) {
-        // The broker has taken the messages back, so each further copy would be a duplicate.
+        // If the hold has failed, the broker has requeued the messages, so publishing any more would duplicate them.
         if let reason = hold?.failure { return run.end(because: reason) }
         while run.takesMore, !isExhausted {
             let message = messages[state.value.supplied]
@@ -248,8 +251,8 @@ final class ListedSource: MoveSource {
 }
 
 extension MoveOrder {
-    /// The maximum number of unacknowledged deliveries. Messages that stay are held until the end and
-    /// requeued, which may count as a delivery, so there should be few.
+    /// The maximum number of unacknowledged deliveries. It is kept low because messages that are not moved are requeued
+    /// at the end, which may count towards their delivery limit.
     var prefetch: Int {
         guard selection.isEmpty else { return HoldStatus.maxMessages }
         return min(count, keeps ? HoldStatus.maxMessages : Self.window)
@@ -257,10 +260,10 @@ extension MoveOrder {
 }
 
 extension MoveTally {
-    /// The messages that were examined and stay in their queue.
+    /// The number of messages that were examined and stay in their queue.
     var stayingCount: Int { staying.values.reduce(0, +) }
 
-    /// The messages that were looked at and are held until the end of a move.
+    /// The number of messages that were examined and are held until the end of the move.
     func held(by order: MoveOrder) -> Int { order.keeps ? seen : stayingCount }
 }
 
@@ -273,7 +276,7 @@ extension ClientChannel {
         return (Int(found.messageCount), Int(found.consumerCount))
     }
 
-    /// Removes all callbacks, which would otherwise keep their owner alive.
+    /// Removes all callbacks, which would otherwise retain the objects that they capture.
     func dropCallbacks() {
         onDelivery = nil
         onCancel = nil

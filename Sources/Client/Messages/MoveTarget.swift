@@ -5,17 +5,18 @@ internal import WarrenAMQPClient
 internal import WarrenManagementModel
 internal import WarrenMessagesModel
 
-/// Where a ``MoveRun`` puts its messages. It answers each by its number, from 1, with ``MoveRun/answer(_:multiple:isConfirm:)``.
-/// Everything but the `async` calls belongs to the run's event loop.
+/// Where a ``MoveRun`` puts its messages. The target numbers the messages from 1, and confirms or refuses them by
+/// calling ``MoveRun/answer(_:multiple:isConfirm:)``. All members except the `async` ones must be used on the run's
+/// event loop.
 protocol MoveTarget: AnyObject, Sendable {
-    /// False while too many bytes wait.
+    /// False while too many bytes are waiting to be written.
     var isWritable: Bool { get }
     /// Why the broker is blocking publishers; nil if it is not.
     var blockedReason: String? { get }
 
     func begin(for run: MoveRun) async throws(ClientError)
     func put(_ place: Placement, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, for run: MoveRun)
-    /// Releases the run, and closes what it has opened.
+    /// Drops any references to the run, and closes whatever the target has opened.
     func finish() async
 }
 
@@ -26,8 +27,8 @@ extension MoveTarget {
     func finish() async {}
 }
 
-/// A publisher with confirms. Its connection is not the source's: when RabbitMQ is short of memory, it stops reading
-/// connections that publish, and acknowledgements must still get through.
+/// Publishes to a broker, with confirms. It does not share the source's connection, because RabbitMQ stops reading from
+/// publishing connections when it is short of memory, and acknowledgements must still get through.
 final class BrokerTarget: MoveTarget {
     private typealias CachedTemplate = (exchange: String, key: [UInt8], value: PublishTemplate)
     private let channel: ClientChannel
@@ -54,10 +55,10 @@ final class BrokerTarget: MoveTarget {
     }
 
     func put(_ place: Placement, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, for run: MoveRun) {
-        let known = lastTemplate.value.flatMap {
+        let cached = lastTemplate.value.flatMap {
             $0.exchange.exact == place.exchange.exact && $0.key == place.key ? $0.value : nil
         }
-        let value = known ?? PublishTemplate(exchange: place.exchange, key: place.key)
+        let value = cached ?? PublishTemplate(exchange: place.exchange, key: place.key)
         lastTemplate.value = (place.exchange, place.key, value)
         channel.publish(value, properties: properties, body: body)
     }

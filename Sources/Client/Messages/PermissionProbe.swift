@@ -11,8 +11,8 @@ package import WarrenMessagesModel
 /// permissions as soon as a message arrives, and queues a transaction's messages only at its commit (AMQP 0-9-1 §2.2.9).
 /// So the probe publishes empty messages in a transaction and rolls it back. A refusal closes only the probe's own channel.
 actor PermissionProbe {
-    /// Each refusal costs a channel and a line in the broker's log. After this many, a refused key counts for its whole
-    /// exchange.
+    /// After this many refusals, one refused routing key marks its whole exchange as forbidden. The limit exists
+    /// because each refusal closes a channel and writes a line to the broker's log.
     private static let maxRefusals = 100
 
     private let connection: ClientConnection
@@ -21,15 +21,15 @@ actor PermissionProbe {
 
     init(on connection: ClientConnection) { self.connection = connection }
 
-    /// The permissions among `wanted` that the user lacks. One without a key stands for all keys of its exchange.
-    /// It waits for as long as the broker blocks publishers.
+    /// Returns the permissions among `wanted` that the user lacks. A permission without a routing key stands for all
+    /// keys of its exchange. The call waits for as long as the broker blocks publishers.
     func missing(among wanted: Set<WritePermission>) async throws(ClientError) -> Set<WritePermission> {
         if wanted.count > 1, try await refusal(of: wanted) == nil { return [] }
         var missing: Set<WritePermission> = []
         for permission in wanted {
             let wholeExchange = WritePermission(exchange: permission.exchange)
             guard !missing.contains(wholeExchange), let reason = try await refusal(of: [permission]) else { continue }
-            // The reply code is the same for both kinds of permission.
+            // Only the reply text distinguishes a missing topic permission from a missing permission for the exchange.
             let isAboutKey = reason.contains("access to topic '")
             if !isAboutKey || refusals > Self.maxRefusals {
                 missing.insert(wholeExchange)

@@ -10,7 +10,8 @@ internal import WarrenTopology
 /// their delivery tags, so a move affects exactly the chosen ones, even if some are identical or the queue has other
 /// consumers.
 ///
-/// It reads in rounds, each with a consumer of its own, so that the size of the bodies seen so far bounds the next round.
+/// Messages are read in rounds, each with a new consumer, so that the body sizes seen so far can limit the size of the
+/// next round.
 final class QueueHold: MessageSource, MessageMoving {
     private struct Contents {
         var fresh: [ReadMessage] = []
@@ -29,8 +30,9 @@ final class QueueHold: MessageSource, MessageMoving {
         var timer: Task<Void, any Error>?
     }
 
-    /// The number of messages in the first round, and the limit for later rounds.
+    /// The number of messages in the first round.
     private static let firstRound = 8
+    /// The maximum number of messages in any round.
     private static let maxRound = 500
     /// A round asks for at most this many times the number of messages received so far.
     private static let roundGrowth = 3
@@ -38,7 +40,8 @@ final class QueueHold: MessageSource, MessageMoving {
     private static let emptyCheckDelay: Duration = .seconds(1)
     /// The time between two checks while waiting for deliveries or for a move.
     private static let pace: Duration = .milliseconds(20)
-    /// How long a queue with other consumers may deliver nothing. One of them may be its only active consumer.
+    /// How long to wait for a delivery if the queue has other consumers. The wait is short because one of them may be
+    /// the single active consumer.
     private static let patience: Duration = .seconds(5)
 
     private let plan: MovePlan
@@ -124,29 +127,31 @@ final class QueueHold: MessageSource, MessageMoving {
     private func fail(_ reason: String) { contents.withLock { $0.failure = $0.failure ?? reason } }
 
     private func read(_ count: Int, usesGet: Bool) async throws(ClientError) {
-        var isGiving = true
+        var isDelivering = true
         while !Task.isCancelled, failure == nil {
             let (ready, consumers) = try await channel.count(queue)
             let round = contents.withLock { contents in
                 contents.status.waiting = ready
-                let room = (HoldStatus.maxBytes - contents.bytes + contents.largest - 1) / contents.largest
-                let pace = min(Self.maxRound, max(Self.firstRound, Self.roundGrowth * contents.received))
-                return min(count - contents.received, ready, room, pace)
+                // How many more messages of the largest size so far would reach the byte limit.
+                let fittingCount = (HoldStatus.maxBytes - contents.bytes + contents.largest - 1) / contents.largest
+                let roundLimit = min(Self.maxRound, max(Self.firstRound, Self.roundGrowth * contents.received))
+                return min(count - contents.received, ready, fittingCount, roundLimit)
             }
-            guard round > 0, isGiving else { return }
+            guard round > 0, isDelivering else { return }
             let before = received
             if usesGet {
                 try await channel.call(all: [BasicGet](repeating: BasicGet(queue: queue), count: round))
-                // The last message follows its reply.
+                // The last message arrives after its `basic.get-ok`, so make one more round trip to wait for it.
                 _ = try await channel.count(queue)
             } else {
                 try await consume(round, patience: consumers > 0 ? Self.patience : Duration(QueueSource.maxQuiet))
             }
-            isGiving = received > before
+            isDelivering = received > before
         }
     }
 
-    /// The deliveries of a cancelled consumer stay unacknowledged on its channel.
+    /// Receives up to `count` messages with a new consumer, then cancels the consumer. Its deliveries stay
+    /// unacknowledged on the channel.
     private func consume(_ count: Int, patience: Duration) async throws(ClientError) {
         let goal = received + count
         let tag = HoldStatus.tagPrefix + "\(received)"
@@ -156,7 +161,8 @@ final class QueueHold: MessageSource, MessageMoving {
         while received < goal, failure == nil, .now - last.at < patience, (try? await Task.sleep(for: Self.pace)) != nil
         {
             if received > last.count { last = (received, .now) }
-            // Others may have taken the messages, or these have expired.
+            // Stop if the queue is empty: other consumers may have taken the messages, or the messages may have
+            // expired.
             if .now - last.at > Self.emptyCheckDelay, try await channel.count(queue).ready == 0 { break }
         }
         try await channel.call(BasicCancel(consumerTag: tag))
@@ -184,7 +190,8 @@ final class QueueHold: MessageSource, MessageMoving {
             return contents.reading
         }
         defer { contents.withLock { $0.moves -= 1 } }
-        // Each acknowledgement would let a consumer take one more message than it may.
+        // Stop reading first. Otherwise each acknowledgement would let the current round's consumer receive one message
+        // too many.
         reading?.cancel()
         await reading?.value
         let tally = try await mover.run(.read(order, at: endpoint), at: endpoint, hold: self, to: nil, report: report)
@@ -212,7 +219,8 @@ final class QueueHold: MessageSource, MessageMoving {
         channel.onLoop { for tag in held { $0.acknowledge(tag, multiple: false) } }
     }
 
-    /// The queue answers after it has handled the acknowledgements.
+    /// Waits until the queue has processed the acknowledgements, by asking for its length: the queue handles requests
+    /// in order.
     func awaitAcknowledgements() async throws(ClientError) { _ = try await channel.count(queue) }
 
     /// Puts the messages back. Waits for a running move first, because its messages would otherwise be duplicated.
@@ -231,8 +239,8 @@ final class QueueHold: MessageSource, MessageMoving {
         reading?.cancel()
         await reading?.value
         while contents.withLock({ $0.moves > 0 }) { try? await Task.sleep(for: Self.pace) }
-        // RabbitMQ 4.3 counts a failed delivery for what a closing channel still holds, but not for a nack. If this fails,
-        // the broker has taken the messages back already, and the safety copy stays.
+        // Nack the messages instead of just closing the channel, which RabbitMQ 4.3 would count as a failed delivery.
+        // If the nack fails, the broker has already requeued them, and the safety copy is kept.
         let held = contents.withLock { $0.tags.count }
         if held > 0 { try? await safety.giveBack(held, on: channel) }
         await connection.close()

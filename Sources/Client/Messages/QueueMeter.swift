@@ -3,13 +3,14 @@ internal import WarrenManagementModel
 
 /// Measures the queues at a move's target.
 struct QueueMeter: Sendable {
-    /// How long management may take to list the number of messages that AMQP reports.
+    /// How long the management API may take to catch up with the message count that AMQP reports.
     private static let statisticsPatience: Duration = .seconds(60)
-    /// The same for a queue that keeps changing, where the two numbers may never agree. RabbitMQ is up to 10 s behind.
+    /// The shorter wait for a queue whose length keeps changing, so that the two counts may never agree. RabbitMQ's
+    /// statistics are up to 10 s behind.
     private static let changingPatience: Duration = .seconds(10)
     private static let interval: Duration = .milliseconds(500)
 
-    /// A channel of its own: the broker closes it if a queue cannot be asked.
+    /// A channel used only for measuring, because the broker closes it if a passive declaration fails.
     let channel: ClientChannel
     let endpoint: any Inspecting
 
@@ -18,7 +19,8 @@ struct QueueMeter: Sendable {
     func measure(_ request: TargetRoom.Request) async throws(EndpointError) -> TargetRoom.Length {
         let id = request.queue.id
         let start = ContinuousClock.now
-        // Only management counts unacknowledged and delayed messages. Those of a quorum queue are one interval behind.
+        // Only the management API counts unacknowledged and delayed messages. For a quorum queue, that count is one
+        // statistics interval old, so wait for the next one.
         if request.wantsTotal, request.queue.type == .quorum { try await waitForStatistics() }
         var counts: Set<Int> = []
         var hasAgreed = false
@@ -33,9 +35,9 @@ struct QueueMeter: Sendable {
             let counted = length.total ?? length.ready
             if length.total != nil || !request.wantsTotal {
                 guard request.wantsBytes, counted > 0 else { return length }
-                // Only the statistics have the bytes. RabbitMQ collects bytes and messages separately, and may list a
-                // message with 0 bytes. So the bytes are trusted only after the message count was right for one
-                // interval.
+                // Only the statistics report the size in bytes. RabbitMQ collects the size and the message count
+                // separately, and may list messages with a size of 0. So the size is trusted only one interval after
+                // the message count first matched.
                 let listed = try await endpoint.listedQueue(id, withStatistics: true)
                 let (bytes, messages) =
                     request.wantsTotal
@@ -48,6 +50,7 @@ struct QueueMeter: Sendable {
                         try await waitForStatistics()
                         continue
                     }
+                    // If the queue has grown since the statistics were collected, scale the size up.
                     let growth = max(1, Double(counted) / Double(messages))
                     length.bytes = Int(min(Double(bytes) * growth, TargetRoom.maxEstimatedBytes))
                     return length

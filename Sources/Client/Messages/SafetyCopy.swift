@@ -6,14 +6,16 @@ internal import WarrenManagementModel
 internal import WarrenMessagesModel
 internal import WarrenTopology
 
-/// Saves the messages that the broker could drop because they were browsed or moved, and keeps those of them that are
-/// not known to have survived. If the user has declined a copy, it only counts them.
+/// Saves to a file the messages that the broker could drop as a result of browsing or moving them. At the end, those
+/// that are known to have survived are removed from the file. If the user has declined a copy, the messages are only
+/// counted.
 final class SafetyCopy: Sendable {
     private struct Entry {
         /// The position of its line in the file.
         let position: Int
-        /// The hazards that apply if it is returned to its queue, and those that apply if it is added to the target.
+        /// The ways in which the message could be lost if it is requeued.
         var whenReturned: [Hazard] = []
+        /// The ways in which the message could be lost if it is added to the target.
         var whenAdded: [Hazard] = []
         var hasLeft = false
     }
@@ -33,7 +35,8 @@ final class SafetyCopy: Sendable {
         var returned: [Entry] { entries.filter { !hasLeft($0.key) && !$0.value.whenReturned.isEmpty }.map(\.value) }
     }
 
-    /// How long a queue may take to count the messages that were put back, and consumers to empty the target.
+    /// How long to wait for requeued messages to show in the queue's length, or for consumers to empty the target
+    /// queues.
     private static let patience: Duration = .seconds(2)
     private static let interval: Duration = .milliseconds(100)
     /// With more target queues than this, Warren does not wait to see them emptied.
@@ -82,7 +85,8 @@ final class SafetyCopy: Sendable {
         }
     }
 
-    /// Whether a message may leave its queue only after ``flush(then:)``.
+    /// Whether the target could drop a copied message. If so, messages may be acknowledged at the source only after
+    /// ``flush(then:)``.
     var guardsTarget: Bool { writer != nil && contents.withLock { !$0.targets.isEmpty } }
 
     /// Calls `done` once all messages so far are on the disk, or with the reason why they are not.
@@ -99,8 +103,8 @@ final class SafetyCopy: Sendable {
         contents.withLock { if multiple { $0.leftUpTo = tag } else { $0.entries[tag]?.hasLeft = true } }
     }
 
-    /// Puts the unacknowledged deliveries of a channel back once their copy is on the disk, and watches whether the queue
-    /// keeps them. Returns when the queue has handled that.
+    /// Requeues the channel's unacknowledged deliveries once their copy is on disk, and checks by the queue's length
+    /// whether any were dropped. Returns once the queue has processed them.
     func giveBack(_ count: Int, on channel: ClientChannel) async throws(ClientError) {
         _ = await writer?.finish()
         let hazards = Set(contents.withLock { $0.returned }.flatMap(\.whenReturned))
@@ -152,7 +156,8 @@ final class SafetyCopy: Sendable {
         return risk.count == 0 && risk.problem == nil ? nil : risk
     }
 
-    /// The time from the beginning until consumers had emptied every target queue; nil if they do not.
+    /// Waits for consumers to empty every target queue. Returns the time since this copy was created, or nil if the
+    /// queues were not seen to become empty.
     private func waitForConsumers(_ meter: QueueMeter?) async -> Duration? {
         let targets = contents.withLock { $0.targets }
         let deadline = ContinuousClock.now + Self.patience

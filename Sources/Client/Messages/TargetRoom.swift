@@ -2,11 +2,11 @@ internal import WarrenManagementModel
 internal import WarrenMessagesModel
 internal import WarrenTopology
 
-/// Counts the room in the limited queues at a move's target, without sockets or clocks.
+/// Tracks the free space in those target queues of a move that have a length or size limit. It performs no I/O.
 ///
 /// A full queue drops its oldest message and still confirms the new one, so the move must count to know when to stop.
-/// Other clients may fill the queue meanwhile. One measurement therefore allows only half of the room that it found. In
-/// a queue that drops messages, a part of the limit is left to those clients.
+/// Other clients may fill the queue meanwhile, so the queue is measured again after half of its free space is used. In
+/// a queue that drops messages, a part of the limit is left free for those clients.
 struct TargetRoom {
     typealias Capacity = QueueBehaviour.Capacity
 
@@ -14,17 +14,19 @@ struct TargetRoom {
     struct Request: Sendable {
         let queue: QueueInfo
         let capacity: Capacity
-        /// Whether to count the messages that are not ready too, which may take seconds.
+        /// Whether to also count messages that are not ready, such as unacknowledged ones. This may take seconds.
         let wantsTotal: Bool
-        /// Only the first measurement has the bytes. Later ones are derived from it.
+        /// Whether to read the size in bytes. Only the first measurement does; later ones estimate the size from the
+        /// count.
         let wantsBytes: Bool
     }
 
     /// A measurement of a queue.
     struct Length: Hashable, Sendable {
         var ready: Int
-        /// All of its messages, and the bytes of those that count; nil if they were not asked for.
+        /// The number of all messages, ready or not; nil if it was not requested.
         var total: Int?
+        /// The size of the messages that count towards the limit; nil if it was not requested.
         var bytes: Int?
         var hasConsumers = false
     }
@@ -39,7 +41,7 @@ struct TargetRoom {
     }
 
     private struct Gauge {
-        /// The messages and bytes that count: the last measurement, and what was published since.
+        /// The messages and bytes that count towards the limit: the last measurement plus what was published since.
         var count = 0
         var bytes = 0
         /// How many messages were not ready at the last full count.
@@ -56,7 +58,8 @@ struct TargetRoom {
     private var gauges: [ExactName: Gauge] = [:]
 
     private let fillsIdleQueues: Bool
-    /// Turned off as a last resort, for messages that cannot stay where they are.
+    /// Whether a part of each limit is left free for other publishers. This is turned off as a last resort, for
+    /// messages that cannot safely stay in their source queue.
     var leavesHeadroom = true
     /// The queues that drop messages when they are full, and that other clients were seen to use.
     private(set) var sharedQueues: Set<ExactName> = []
@@ -98,7 +101,7 @@ struct TargetRoom {
         return allowance(in: queue, capacity).maxLength.map { max(0, $0 - gauge.count) }
     }
 
-    /// A queue was measured while no message was on its way to it.
+    /// Records a measurement. It must have been taken while no message of the move was on its way to the queue.
     mutating func record(_ length: Length, for request: Request) {
         var gauge = gauges[request.queue.name.exact] ?? Gauge()
         gauge.notReady = length.total.map { $0 - length.ready } ?? gauge.notReady
@@ -106,7 +109,7 @@ struct TargetRoom {
         // If unacknowledged messages count towards the limit, fewer ready messages do not prove that there is more
         // room.
         let count = max(length.ready + gauge.notReady, gauge.isFresh ? 0 : gauge.count)
-        // The messages of other publishers count with the average size.
+        // Assume that the messages of other publishers have the average size.
         let grown = Double(gauge.bytes) * Double(count) / Double(max(1, gauge.count))
         gauge.bytes = length.bytes ?? (count == 0 ? 0 : max(gauge.bytes, Int(min(grown, Self.maxEstimatedBytes))))
         let hasOtherPublishers = gauges[request.queue.name.exact] != nil && count > gauge.count
@@ -120,7 +123,8 @@ struct TargetRoom {
         gauges[request.queue.name.exact] = gauge
     }
 
-    /// Takes room for a message in every limited queue that it may reach. If one queue has none, nothing is taken.
+    /// Reserves room for a message in every limited queue that it may reach. If any queue lacks room, this reserves
+    /// nothing and returns the shortage.
     mutating func reserve(
         in limits: [(queue: QueueInfo, capacity: Capacity)], propertyBytes: Int, bodyBytes: Int
     ) -> Shortage? {

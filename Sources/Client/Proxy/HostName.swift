@@ -38,7 +38,8 @@ package struct HostName: Hashable, Sendable {
         }
     }
 
-    /// Whether a request to a proxy can name the host. SOCKS has one byte for the length (RFC 1928 §5).
+    /// Whether the host is a short ASCII name or address that can be sent to a proxy. SOCKS allows at most 255 bytes
+    /// (RFC 1928 §5).
     var isPlain: Bool {
         guard (1...255).contains(text.utf8.count), text.allSatisfy(\.isASCII) else { return false }
         return text.allSatisfy { $0.isLetter || $0.isNumber || ".-_:".contains($0) }

@@ -31,7 +31,8 @@ package struct ProxyServer: Hashable, Sendable {
         guard let url = URLComponents(string: text.contains("://") ? text : "http://" + text),
             let host = url.encodedHost.map({ HostName($0) }), host.isPlain,
             (1...65535).contains(url.port ?? Self.defaultPort),
-            // An unencoded "/", "?" or "#" in a password would turn the user into the host, which errors show.
+            // With an unencoded "/", "?" or "#" in the password, the login would be parsed as host and port, and would
+            // then appear in error messages.
             url.path.count <= 1, url.query == nil, url.fragment == nil
         else { throw ProxyError(variable, "this is not a proxy's address, such as http://proxy.example:3128") }
         switch url.scheme?.lowercased() {
@@ -96,7 +97,7 @@ extension ProxyServer: CustomStringConvertible, CustomReflectable {
         "\(kind.rawValue)://\(host.authority(port: port))" + (variable.map { " of \($0)" } ?? "")
     }
 
-    /// The description alone, so that `dump` shows no login.
+    /// Exposes only the description, so that `dump` does not show the login.
     package var customMirror: Mirror { Mirror(self, children: ["address": description]) }
 }
 

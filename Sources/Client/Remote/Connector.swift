@@ -14,13 +14,15 @@ package struct Connector: Sendable {
         package let description: String
     }
 
-    /// How often the user may type a login. `ssh` and `sudo` allow the same number.
+    /// How many times the user may type a login. `ssh` and `sudo` allow the same number.
     private static let maxAttempts = 3
     /// After this time without an answer, the user is told what Warren is waiting for.
     private static let noticeDelay: Duration = .seconds(2)
-    /// After the notice, how much longer whole URLs may keep the console from opening.
+    /// How long to keep waiting after that notice if all addresses are complete URLs. The console then opens without an
+    /// answer.
     private static let wholeURLTimeout: Duration = .seconds(10)
-    /// The same for other addresses. It is practically unlimited, because each attempt has its own timeout.
+    /// How long to keep waiting if a scheme or port has to be guessed. This is practically unlimited, because each
+    /// attempt has its own timeout.
     private static let searchTimeout: Duration = .seconds(3600)
 
     /// One for each node; never empty.
@@ -49,7 +51,8 @@ package struct Connector: Sendable {
 
     /// Returns one URL for each address, and the login if the user has typed one.
     ///
-    /// Whole URLs are returned even if none of them answers, because a console then waits for the broker.
+    /// If all addresses are complete URLs, they are returned even if none answers, because a console then waits for the
+    /// broker.
     ///
     /// - Throws: ``NotFound``; `EndpointError.unauthorized` if the user finds no login that the broker accepts; any error of
     ///   `knock` that is not the endpoint's.
@@ -117,7 +120,8 @@ package struct Connector: Sendable {
         }
     }
 
-    /// Asks all nodes at once, so that a dead one delays nothing but a fallback to plain HTTP. Nil if the URLs are whole and none answers.
+    /// Tries all nodes at once and returns the first answer. Only an answer from the fallback to plain HTTP waits for
+    /// the other nodes. Returns nil if all addresses are complete URLs and none answers.
     private func firstAnswer(_ login: Login?) async throws -> Answer? {
         try await withThrowingTaskGroup(of: [Answer]?.self) { group in
             defer { group.cancelAll() }
@@ -136,7 +140,8 @@ package struct Connector: Sendable {
                     misses += answers
                     continue
                 }
-                // The answer decides for all nodes, so plain HTTP has to wait: another node may have a certificate error.
+                // The first answer sets the scheme for all nodes. So hold back a fallback to plain HTTP, which a
+                // certificate error at another node would rule out.
                 guard answers[0].isEncrypted, !last.isEncrypted else { return last }
                 fallback = fallback ?? last
             }
@@ -158,7 +163,7 @@ package struct Connector: Sendable {
     }
 
     private func notFound(_ misses: [Answer]) -> NotFound {
-        // A whole URL may hold a password.
+        // Remove the login from each URL, because it may contain a password.
         let tried = misses.map { "  \($0.url.replacing(/\/\/.*@/, with: "//")): \($0.missReason ?? "")" }
         var advice = [
             "Check that the broker is running. Use its management port (15672, or 15671 with TLS), not its AMQP port."

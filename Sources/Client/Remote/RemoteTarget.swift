@@ -10,7 +10,7 @@ import WarrenProxy
 
 /// A remote broker: its endpoints with the settings that belong to them.
 package struct RemoteTarget: Sendable {
-    /// A mistake in what the user has written, with its place.
+    /// A mistake in the user's settings. The description names the option or field that contains it.
     package struct Problem: Error, CustomStringConvertible {
         package let description: String
 
@@ -24,19 +24,21 @@ package struct RemoteTarget: Sendable {
         package var context: Context?
         package var urls: [String]
         package var amqpURLs: [String]
-        /// Where the user has written the AMQP addresses, for errors.
+        /// The option or context field that `amqpURLs` came from, for error messages.
         package var amqpName: String
-        /// The Prometheus endpoints, and where the user has written them.
+        /// The Prometheus endpoints.
         package var metricsURLs: [String]
+        /// The option or context field that `metricsURLs` came from, for error messages.
         package var metricsName: String
         package var allowsInsecure: Bool
         package var tls: ClientTLSFiles
         let proxies: ProxyRules
-        /// The variables that may give user and password.
+        /// The environment variables, which may contain the user and the password.
         package var environment: [String: String]
-        /// The password from the context's source.
+        /// The password that was read from the context's password source.
         package var password: String?
-        /// A token that was read already.
+        /// A bearer token that was already read from the context's token source. It is used before that source is read
+        /// again.
         package var firstToken: String?
         /// A login that the user has typed. It replaces every other.
         package var login: Login?
@@ -141,8 +143,8 @@ package struct RemoteTarget: Sendable {
 
     package var origin: MessageMover.Origin { amqp.named.isEmpty ? .listeners : .user }
 
-    /// The name under which the broker's mutes and copies are stored: the name of its context, or else its first
-    /// address.
+    /// The name under which the broker's muted problems and safety copies are stored: the name of its context, or else
+    /// its first address.
     package var name: String { context?.name ?? endpoints.map(\.address).min() ?? "" }
 
     /// Why a command must not change the broker; nil if it may. `unlock` has the names that the user has given.
@@ -152,14 +154,14 @@ package struct RemoteTarget: Sendable {
             ? "\(lock.name) is locked; add --unlock \(lock.name)" : nil
     }
 
-    /// Moves messages over AMQP alone.
+    /// A mover that uses only AMQP, with no fallback to a shovel.
     package var mover: MessageMover { MessageMover(origin: origin, addresses: amqp.find) }
 
     /// Returns the AMQP addresses of a mover, after proving that they reach this broker.
     ///
     /// - Throws: If an address reaches another broker, or may do so.
     package func prove(_ mover: MessageMover, in vhost: String?) async throws(EndpointError) -> [AMQPURI] {
-        // If no endpoint answers, the proof says so.
+        // If no endpoint answers, use the first one and let the proof report the failure.
         let place = (try? await RemoteEndpoint.firstOverview(of: endpoints).place) ?? 0
         return try await mover.provenAddresses(in: vhost, at: endpoints[place])
     }

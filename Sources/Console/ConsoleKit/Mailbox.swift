@@ -1,7 +1,7 @@
 import Synchronization
 package import WarrenTerminal
 
-/// Passes the results of tasks to the thread that owns the screen. Any thread may post; a post ends the screen's wait.
+/// Passes the results of tasks to the thread that owns the screen. Any thread may post, and posting wakes that thread.
 package final class Mailbox<Event: Sendable>: Sendable {
     private let contents = Mutex<(latest: Event?, events: [Event])>((nil, []))
     private let waker: Waker?
@@ -20,8 +20,8 @@ package final class Mailbox<Event: Sendable>: Sendable {
         waker?.wake()
     }
 
-    /// Removes and returns everything that was posted. The latest state comes first, so that the other events find
-    /// their objects in it.
+    /// Removes and returns everything that was posted. The latest state comes first, because the other events may refer
+    /// to objects in that state.
     package func drain() -> [Event] {
         contents.withLock { contents in
             defer { contents = (nil, []) }

@@ -19,7 +19,7 @@ package struct ContextLabel: Hashable, Sendable {
     package var user: String?
     /// Whether it logs in with a token, so that no password can help.
     var hasToken = false
-    /// The names of the queues that are meant to lose messages.
+    /// Name patterns for the queues that are expected to drop messages, so their losses are not reported as problems.
     package var lossyQueues: [String] = []
 
     /// The label of a context of the configuration.
@@ -34,7 +34,8 @@ package struct ContextLabel: Hashable, Sendable {
         lossyQueues = context.lossyQueues
     }
 
-    /// The label of a broker that the configuration does not name. If one of `others` has the name, it gets a suffix.
+    /// Creates the label for a broker that is not in the configuration. If one of `others` already has the name, "+" is
+    /// appended until the name is unique.
     package init(_ name: String, address: String, beside others: [ContextLabel]) {
         self.name = name
         self.address = address
@@ -59,7 +60,8 @@ extension ContextColor {
 }
 
 extension PanelContext {
-    /// The context that a dialog names if it may change the broker; nil if the only broker has no name.
+    /// The badge that shows which context a dialog would change; nil if there is only one broker and it is not a
+    /// configured context.
     package var contextBadge: DialogBadge? {
         guard let context = broker.context, broker.contexts.count > 1 || context.isConfigured else { return nil }
         return DialogBadge(context.name, role: context.color?.role)

@@ -2,7 +2,8 @@ package import WarrenConsoleKit
 package import WarrenManagementModel
 package import WarrenMonitor
 
-/// A panel that is a table of objects. The console keeps the selection, the filter and the order, and draws it.
+/// A panel that is a table of objects. The console keeps the selection, the filter and the sort order, and draws the
+/// table.
 package protocol ListPanel: DetailPanel {
     static var listing: Listing { get }
 
@@ -34,7 +35,7 @@ package protocol DetailPanel: Panel {
     static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail?
     /// The object whose whole detail is on the screen; by default the open one.
     static func detailed(_ state: any PanelContext) -> ObjectRef?
-    /// What to request of that object besides the list; nil if the list is enough.
+    /// The extra data to request from the broker for the detail of an object; nil if the list has all that is needed.
     static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget?
     /// The charts of one object over the last minute.
     static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart]
@@ -42,7 +43,7 @@ package protocol DetailPanel: Panel {
     static func drawDetail(_ ref: ObjectRef, _ state: any PanelContext, _ canvas: inout Canvas)
     /// How many lines of the open detail are on the screen.
     static func detailHeight(_ state: any PanelContext) -> Int
-    /// The line that is selected first in each part of a detail. Only one part at a time receives the keys.
+    /// For each pane of a detail, the line that is selected at first. Only one pane at a time receives key presses.
     static var paneStarts: [Int] { get }
 }
 

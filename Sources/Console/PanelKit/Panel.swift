@@ -4,11 +4,12 @@ package import WarrenManagementModel
 package import WarrenMonitor
 package import WarrenTerminal
 
-/// A panel: what it polls, which actions it offers and how it draws. Only ``title`` and ``draw(_:_:)`` have no default. Most
-/// panels are a ``ListPanel``.
+/// A panel: what it polls, which actions it offers and how it draws. Only ``title`` and ``draw(_:_:)`` have no default.
+/// Most panels are a ``ListPanel``.
 ///
-/// A value of the type is the panel's own state, and the only thing that the panel can change. The console keeps one for each
-/// broker, as `state[Self.self]`. Everything else the panel reads from a ``PanelContext``, and asks for with a ``PanelEffect``.
+/// A value of the type holds the panel's own state, which is all that the panel can change directly. The console keeps
+/// one value per broker, as `state[Self.self]`. The panel reads everything else from a ``PanelContext``, and requests
+/// other changes by returning a ``PanelEffect``.
 ///
 /// ```swift
 /// struct ClockPanel: Panel {
@@ -31,7 +32,7 @@ package protocol Panel: Sendable {
 
     /// What the monitor polls while the panel is open.
     static var polls: Set<Resource> { get }
-    /// Whether its objects belong to a vhost, so that choosing another vhost closes the open one.
+    /// Whether the panel's objects belong to a vhost. If so, choosing another vhost closes the open object.
     static var isPerVhost: Bool { get }
 
     /// When its data arrived, whether they are old, and the last error.
@@ -50,11 +51,11 @@ package protocol Panel: Sendable {
     /// The message for an action that needs a target when there is none.
     static var noTarget: String { get }
 
-    /// The object that actions are about.
+    /// The object that actions apply to.
     static func target(_ state: any PanelContext) -> ObjectRef?
     /// Why an action does not fit the selection; nil if it does. By default any target is enough.
     static func refusal(of action: Action, _ state: any PanelContext) -> String?
-    /// Handles a click at a place of its area. Returns nil to treat the panel as a list.
+    /// Handles a mouse click inside the panel. Returns nil to have the click handled as in any list.
     mutating func click(column: Int, row: Int, _ state: any PanelContext) -> [PanelEffect]?
     /// Overrides a common action, such as moving. Returns nil to run the action as usual.
     mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]?
@@ -88,11 +89,11 @@ extension Panel {
     package mutating func click(column: Int, row: Int, _ state: any PanelContext) -> [PanelEffect]? { nil }
 }
 
-/// A panel that also works while another one is open.
+/// A panel that keeps updating its state while another panel is open.
 package protocol BackgroundPanel: Panel {
-    /// Runs for each new state of the monitor. With `hasSameLists`, only totals and nodes have changed.
+    /// Called for each new state of the monitor. If `hasSameLists` is true, only the totals and the nodes have changed.
     mutating func afterAnswer(_ state: any PanelContext, hasSameLists: Bool)
-    /// Runs after each event.
+    /// Called after the console has handled an event, such as a key press or new data.
     mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect]
     /// Its work that continues while other panels are open; nil if there is none.
     static func activity(_ state: any PanelContext) -> Activity?
@@ -107,7 +108,7 @@ extension BackgroundPanel {
 /// What a panel is called.
 package struct PanelTitle: Sendable {
     package let tab: String
-    /// The key that opens it. Without one it has no tab of its own, and is opened from the menu of panels.
+    /// The key that opens the panel. A panel without a key has no tab, and is opened from the menu of panels.
     package var key: Key?
     /// What it shows, for the help.
     package let summary: String
@@ -119,7 +120,7 @@ package struct PanelTitle: Sendable {
     }
 }
 
-/// The actions of a panel: in the list and in an open object, only in the list, and only in an open object.
+/// The actions that a panel offers, by where they are available: in its list, in the detail of an object, or in both.
 package struct PanelActions: Sendable {
     package var both: [Action]
     package var list: [Action]

@@ -16,7 +16,7 @@ package protocol PanelContext: Sendable {
     /// The problems of the state on the screen.
     @_borrowed var problems: ShownProblems { get }
     var muting: Muting { get }
-    /// The page of queues to ask for. Its vhost is that of every list.
+    /// The page of queues to request. The vhost chosen in this request also applies to all other lists.
     var pageRequest: QueuePageRequest { get }
     /// Decides whether changes are allowed.
     var writeGuard: WriteGuard { get }
@@ -26,7 +26,7 @@ package protocol PanelContext: Sendable {
 
     /// The monitor's time.
     var now: Duration { get }
-    /// The time on the screen: now, or that of an earlier state.
+    /// The time of the data on the screen: now, or an earlier time while the user views the past.
     var viewedAt: Duration { get }
     /// When the user last pressed a key, clicked, or came back from the editor.
     var inputAt: Duration { get }
@@ -62,7 +62,7 @@ package protocol PanelContext: Sendable {
     var showsOldFigures: Bool { get }
     /// Whether a bulk change still has unsent steps, so that it can be stopped.
     var hasWaitingBulk: Bool { get }
-    /// A ticket that no earlier call of a panel has seen.
+    /// An unused ticket, with which a panel can identify a new request.
     var newTicket: Ticket { get }
 
     /// The list of a panel; empty for a panel that is not a list.
@@ -73,7 +73,8 @@ package protocol PanelContext: Sendable {
     /// return.
     func with(_ panel: some Panel) -> any PanelContext
 
-    /// The axis of a chart that ends at the time on the screen. With a subject, it leaves out the problems and changes of other objects.
+    /// The axis of a chart that ends at ``viewedAt``, with marks for events. If `subject` names an object, only that
+    /// object's events, node events and alarms are marked.
     func timeAxis(_ span: ChartSpan, about subject: String?) -> TimeAxis
     /// The table that draws the rows of a list.
     func table(of list: ObjectList) -> Table<ObjectRow>
@@ -91,10 +92,11 @@ extension PanelContext {
     /// The list of queues, which other panels use too.
     package var queues: ObjectList { self[.queues] }
 
-    /// The object that actions of the open panel are about.
+    /// The object that the actions of the open panel apply to.
     package var targetObject: ObjectRef? { panelType.target(self) }
 
-    /// The selected or open row of a list or of the overview's box that has the focus, or the subject of a problem.
+    /// The selected or open object of the list. On the overview and in the diagnosis, it is the object that the
+    /// selected row refers to, such as the subject of a problem.
     var targetInRows: ObjectRef? { panel == .overview || panel == .diagnosis ? targetObject : list.target }
 
     /// Whether the broker runs in this process, so that quitting ends it.
@@ -118,7 +120,7 @@ extension PanelContext {
     /// The rows of the open list that are marked.
     package var markedRows: [ObjectRow] { list.rows.filter { list.marks.contains($0.ref) } }
 
-    /// The places of the open list's parts. While a filter is typed, the list keeps the height of all loaded rows.
+    /// The layout of the open list. While the user types a filter, the list keeps the height of all loaded rows.
     package var listLayout: ListLayout {
         let loaded = typedFilter == nil || list.rows.isEmpty ? nil : list.listing?.scope(self)?.loaded
         return ListLayout(panelSize, count: loaded ?? list.rows.count)
@@ -143,7 +145,8 @@ extension PanelContext {
         broker.context.flatMap { $0.isConfigured ? $0.name : nil } ?? liveMonitor.endpoints.min() ?? ""
     }
 
-    /// The effects of an action on an object. Without an object, the status message says so.
+    /// Returns the effects of an action on `object`. If `object` is nil, returns a status message that refuses the
+    /// action.
     package func act<Object>(on object: Object?, _ effects: (Object) -> [PanelEffect]) -> [PanelEffect] {
         object.map(effects) ?? [.refuse("This action does not work on the selected row.")]
     }

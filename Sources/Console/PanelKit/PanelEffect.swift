@@ -24,7 +24,7 @@ package enum PanelEffect: Sendable {
     case confirmAll(BulkDialog)
     /// Sends a change without asking for confirmation.
     case send(Mutation)
-    /// Ends a long change cleanly.
+    /// Stops a long-running change, such as a drill, and lets it clean up.
     case stop(Mutation.Job)
 
     // MARK: Going elsewhere
@@ -32,7 +32,8 @@ package enum PanelEffect: Sendable {
     case show(PanelID)
     /// Opens the detail of an object in its own panel; going back leads here again.
     case open(ObjectRef)
-    /// Opens a list, at the row of an object or else at its detail; going back leads here again.
+    /// Opens a list and selects an object's row, or opens the object's detail if it has no row. Going back returns
+    /// here.
     case enter(PanelID, at: ObjectRef?)
     /// Opens the list of an object without its filter, and selects the object.
     case reveal(ObjectRef)
@@ -45,9 +46,9 @@ package enum PanelEffect: Sendable {
 
     // MARK: Lists
 
-    /// Makes the rows again, of one panel or of all, because the panel's own data has changed.
+    /// Rebuilds the rows of one panel, or of all panels for nil, after a panel's own data has changed.
     case reload(PanelID?)
-    /// Starts a list afresh, with its rows in the order of their source.
+    /// Resets a list's selection, filter and marks, and shows its rows unsorted.
     case reset(PanelID)
     /// Selects an object once it is listed; nil stops waiting for one.
     case await(ObjectRef?, in: PanelID)
@@ -74,7 +75,7 @@ package enum PanelEffect: Sendable {
 }
 
 extension Panel {
-    /// The effect that changes the panel's own state, and then has the effects that the change returns.
+    /// An effect that runs `change` on the panel's own state. The console then carries out the effects that it returns.
     package static func update(_ change: @escaping @Sendable (inout Self, any PanelContext) -> [PanelEffect])
         -> PanelEffect
     {

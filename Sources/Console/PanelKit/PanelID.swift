@@ -1,6 +1,6 @@
 import WarrenManagementModel
 
-/// Names a panel. The raw value is the word for it in commands, key files and snapshots. The cases are in the order of the tabs.
+/// Identifies a panel. The raw value is its name in commands, key files and snapshots. The cases are in tab order.
 package enum PanelID: String, CaseIterable, Sendable {
     case overview, queues, exchanges, connections, channels, nodes, failover, policies, consumers
     case users, permissions, vhosts, parameters, definitions, contexts, streams, messages, shovels
@@ -9,7 +9,7 @@ package enum PanelID: String, CaseIterable, Sendable {
 
     package var name: String { rawValue }
 
-    /// What its rows are, in a sentence.
+    /// The plural noun for the panel's rows, such as "queues".
     package var plural: String {
         switch self {
         case .permissions: "users"
@@ -32,7 +32,7 @@ package enum PanelID: String, CaseIterable, Sendable {
         }
     }
 
-    /// What the broker leaves out of it for a user with few permissions.
+    /// Which objects the broker hides from this panel when the user has limited permissions.
     var hides: HiddenObjects {
         switch self {
         case .overview, .connections, .channels, .consumers: .otherUsers

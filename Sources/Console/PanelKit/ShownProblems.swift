@@ -6,10 +6,10 @@ import WarrenReports
 /// The verdict that the screen shows, with the problems of each row.
 package struct ShownProblems: Sendable {
     package let verdict: Verdict
-    /// The alarms about a broker that answers, and their rows in the list of all problems.
+    /// The alarms other than "broker unreachable". `causeRefs` identifies their rows in the Diagnosis panel.
     package let causes: [Verdict.Line]
     package let causeRefs: [ObjectRef]
-    /// Every problem, keyed by its row in that list. Each effect of a problem has a row of its own.
+    /// Every problem, keyed by its row in the Diagnosis panel. Each effect of a problem has a row of its own.
     package private(set) var lines: [ObjectRef: Verdict.Line] = [:]
     private var byRow: [ObjectRef: [Problem]] = [:]
 
@@ -22,7 +22,8 @@ package struct ShownProblems: Sendable {
             for effect in line.effects { lines[effect.ref] = Verdict.Line(problem: effect) }
         }
         for problem in (verdict.alarms + verdict.notes).flatMap(\.problems) {
-            // A stream appears in two lists, and a queue leak applies to each of its queues.
+            // Find every row that the problem applies to. A queue leak applies to each of its queues, and a stream has
+            // a row in both the Queues and the Streams panel.
             let subjects = problem.kind == .queueLeak ? problem.objects.filter { $0.type == .queue } : [problem.subject]
             let streams =
                 [.streamLag, .streamDuplicates].contains(problem.kind) ? [ObjectRef.stream(problem.subject.id)] : []
@@ -45,9 +46,9 @@ extension PanelContext {
 }
 
 extension Row {
-    /// The row with the words and the colour of its problems, if it has any.
+    /// A copy of the row that takes its description and colour from `problems`, if any is a warning or worse.
     package func explained(by problems: [Problem]) -> Row {
-        // The row of a node says more than its problem.
+        // A node keeps its own description, which is more detailed than that of its problem.
         guard let severity = problems.map(\.severity).max(), severity > .info, ref.panel != .nodes else { return self }
         var row = self
         row.words = problems.prefix(2).map(\.sentence).joined(separator: " ")
@@ -92,7 +93,7 @@ extension BrokerObject {
 
 extension Problem {
 
-    /// The row of the panel that lists all problems.
+    /// Identifies this problem's row in the Diagnosis panel.
     package var ref: ObjectRef {
         ObjectRef(
             .diagnosis,

@@ -38,7 +38,7 @@ package struct SnapshotDocument: Encodable {
         add("total_count", page?.totalCount)
     }
 
-    /// Adds an answer, or why it is missing.
+    /// Adds the value of a sample, or records the error that explains why it has none.
     package mutating func add<Value: Encodable>(_ name: String, answer sample: Sample<Value>) {
         add(name, sample.value)
         miss(name, sample.refusal?.message)

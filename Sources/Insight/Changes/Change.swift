@@ -4,8 +4,8 @@ package import WarrenMessagesModel
 
 /// Something that Warren does to a broker, or proposes to do.
 ///
-/// ``SideEffects/read(_:at:)`` predicts the consequences. Its switch over these cases has no default, so a new kind of change
-/// does not compile until it has an answer.
+/// ``SideEffects/read(_:at:)`` predicts the consequences. Its switch over these cases has no default, so a new case
+/// does not compile until its side effects are defined.
 package enum Change: Sendable {
     case declareQueue(QueueID, QueueSettings)
     case purgeQueue(QueueID)
@@ -27,7 +27,7 @@ package enum Change: Sendable {
     case setParameter(ObjectID, component: String, value: JSONValue)
     case clearParameter(ObjectID, component: String)
     case restartShovel(ObjectID)
-    /// Takes the link's `identity`.
+    /// Restarts the federation link that has this `identity`.
     case restartLink(ObjectID)
 
     case closeConnection(String)

@@ -9,8 +9,8 @@ extension Encodable {
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
         var text = ""
         for scalar in String(decoding: try encoder.encode(self), as: UTF8.self).unicodeScalars {
-            // The encoder leaves control characters beyond ASCII as they are. Names of the broker may contain them, and
-            // terminals obey them.
+            // Escape the non-ASCII control characters, which the encoder leaves as they are. Names from the broker may
+            // contain them, and a terminal would interpret them.
             if scalar.value >= 0x7F, scalar.visible != scalar {
                 text += scalar.utf16.map { String(format: "\\u%04x", $0) }.joined()
             } else {

@@ -6,7 +6,7 @@ package enum MutationResult: Hashable, Sendable {
     case accepted
     /// This number of messages was removed.
     case removed(Int)
-    /// A message was published; whether any queue took it.
+    /// A message was published. `routed` is whether it reached any queue.
     case published(routed: Bool)
     /// Definitions were compared, perhaps after an import.
     case compared(DefinitionsComparison)

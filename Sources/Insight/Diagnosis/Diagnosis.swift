@@ -29,9 +29,11 @@ package struct Diagnosis: Sendable {
     package private(set) var log = ProblemLog()
     /// What the rules need to know about single objects, the most urgent first.
     package private(set) var requests: [DetailRequest] = []
-    /// The lists that should be read again soon, even if they are costly, because a rule cannot decide without that.
+    /// The lists that a rule needs to see again before it can decide. They should be read soon, even if they are
+    /// costly.
     package private(set) var listsInDoubt: Set<Source> = []
-    /// Tests turn this off to show that the symptoms alone are enough to detect a problem.
+    /// Whether the rules of ``Layer/cause`` are applied. Tests turn this off to show that the symptoms alone are enough
+    /// to detect a problem.
     var findsCauses = true
     private var observations = Observations()
     private var symptoms = SymptomMemory()

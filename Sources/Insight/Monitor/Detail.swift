@@ -6,7 +6,8 @@ package enum DetailTarget: Hashable, Sendable {
     case queue(ObjectID)
     /// A quorum queue: its bindings, policies and the state of its members.
     case quorumQueue(ObjectID)
-    /// The details of a queue, and the AMQP 1.0 links that consume it. The answer has the inner target.
+    /// The details of a queue, and the AMQP 1.0 links that consume it. The resulting ``Detail/target`` is the wrapped
+    /// target, not this case.
     indirect case withLinks(DetailTarget, of: QueueID)
     /// An AMQP 1.0 connection by its name: its sessions.
     case sessions(String)
@@ -34,7 +35,7 @@ package enum DetailTarget: Hashable, Sendable {
 
 /// The details of an open object that its list does not contain.
 package struct Detail: Hashable, Sendable {
-    /// Which object.
+    /// The object that these details describe.
     package var target: DetailTarget
     /// Bindings that lead to the object.
     package var incoming: [BindingInfo] = []

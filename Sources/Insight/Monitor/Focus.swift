@@ -1,11 +1,11 @@
 package import WarrenManagementModel
 package import WarrenPattern
 
-/// What the screen shows, where that decides what the monitor requests.
+/// The parts of the screen's content that determine what the monitor requests.
 package struct Focus: Hashable, Sendable {
     /// The queues on the screen. On a broker with many queues, only these are read in full at each refresh.
     package var rows: [QueueID]
-    /// The filter for all queues of such a broker; nil for none.
+    /// The filter that the monitor applies to all queues on a broker with many queues; nil for none.
     package var filter: QueueFilter?
     /// The object whose charts are open. The samples that the broker keeps of the object are requested once.
     package var chart: ChartSubject?
@@ -20,14 +20,14 @@ package struct Focus: Hashable, Sendable {
 
 /// A filter that the monitor applies to the counts of all queues. Filters are compared by their texts.
 package struct QueueFilter: Hashable, Sendable {
-    /// As typed.
+    /// The filter as the user typed it.
     package let text: String
     /// Whether a queue has all figures that the filter compares.
     let canJudge: @Sendable (QueueInfo) -> Bool
     let passes: @Sendable (QueueInfo, inout Pattern.Budget) throws -> Bool
 
-    /// A filter. `canJudge` tells whether a queue has all figures that `passes` compares. `passes` throws if a
-    /// pattern reaches the limit of matching.
+    /// Creates a filter. `canJudge` returns whether a queue has all the figures that `passes` compares. `passes` throws
+    /// if a pattern exceeds its matching budget.
     package init(
         _ text: String, canJudge: @escaping @Sendable (QueueInfo) -> Bool,
         passes: @escaping @Sendable (QueueInfo, inout Pattern.Budget) throws -> Bool

@@ -14,8 +14,8 @@ package enum MonitorCommand: Hashable, Sendable {
     case open(DetailTarget?)
     /// Watch the confirms and leaders of these queues, at most ten; nil for the automatic choice.
     case watch([QueueID]?)
-    /// Request everything visible and the vhosts now, even while paused or after a refusal. The requests wait only if
-    /// the broker throttles them.
+    /// Request everything visible and the vhosts now, even while paused or after a refusal. The requests are delayed
+    /// only if the broker has asked the console to slow down.
     case refresh
     /// This queue has just been purged: see ``MonitorState/pendingPurges``.
     case purged(QueueID)

@@ -25,9 +25,10 @@ package struct MonitorState: Sendable {
     package var nodes = Sample<[NodeInfo]>()
     /// The last page of queues received, with computed rates if the endpoint provides only counters.
     package var queues = Sample<Page<QueueInfo>>()
-    /// How ``queues`` was made from the counts of all queues; nil for a page that the broker has made.
+    /// How ``queues`` was built from the counts of all queues; nil if the broker itself returned the page.
     @Indirect package var counted: CountedQueues?
-    /// Whether the broker has so many queues that they are counted, if the order and the filter allow it.
+    /// Whether the broker has so many queues that the monitor builds the page from their counts (see
+    /// ``CountedQueues``), provided that the sort order and the filter allow it.
     package var hasManyQueues = false
     /// The request that ``queues`` answers, which differs from ``wantedQueues`` until the answer to a new request
     /// arrives.
@@ -37,14 +38,14 @@ package struct MonitorState: Sendable {
     package var selected: QueueID?
     /// The selected queue with its consumers.
     package var queue = Sample<QueueInfo>()
-    /// The first pages of these lists, in the chosen vhost.
+    /// The first page of the exchanges in the chosen vhost, and likewise of the connections and channels below.
     @Indirect package var exchanges = Sample<Page<ExchangeInfo>>()
     @Indirect package var connections = Sample<Page<ConnectionInfo>>()
     @Indirect package var channels = Sample<Page<ChannelInfo>>()
     @Indirect package var wiring = Sample<Wiring>()
     /// The queues that were purged, while the broker still reports the count from before.
     package var pendingPurges: Set<QueueID> = []
-    /// The answers for the lists that panels declare.
+    /// The last answer for each ``PolledList``.
     var lists: [ListKey: Sample<ListValue>] = [:]
     /// The vhosts that the user may see.
     package var vhosts = Sample<[VhostInfo]>()
@@ -67,13 +68,14 @@ package struct MonitorState: Sendable {
     package var aftermath = Aftermath()
     /// What the last probe has measured, also after its end; nil if none was started.
     @Indirect package var probe: ProbeReading?
-    /// The newest answers of single nodes, for recordings.
+    /// The newest answers to the questions sent to individual nodes. They are kept to be written to recordings.
     package var signals: [NodeSignal] = []
-    /// When the counts in ``queues`` were last replaced by those from Prometheus, while the list itself hung.
+    /// When the counts in ``queues`` were last updated from Prometheus because the request for the queue list was
+    /// hanging.
     package var depthsReadAt: Duration?
     /// Wall-clock time at time 0 of the monitor, seconds since 1970.
     package var wallClock = 0.0
-    /// Whether the state comes from a file, so that what it lacks will never arrive.
+    /// Whether the state was read from a recording, in which case missing data will never arrive.
     package var isRecorded = false
     /// What the diagnosis has found, on the whole broker.
     @Indirect package var problems = ProblemLog()
@@ -123,7 +125,7 @@ package struct MonitorState: Sendable {
     /// Short for `clusterLog.cluster`.
     package var cluster: Cluster { clusterLog.cluster }
 
-    /// The releases that the nodes run, sorted as texts; more than one during an upgrade.
+    /// The distinct versions that the nodes run, sorted as strings. There is more than one during an upgrade.
     package var releases: [String] { Set((nodes.value ?? []).compactMap(\.version)).sorted() }
 }
 

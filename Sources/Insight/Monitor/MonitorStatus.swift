@@ -13,7 +13,7 @@ package enum MonitorStatus: Hashable, Sendable {
     /// The endpoint answers but does not accept the user.
     case refused(EndpointError)
 
-    /// Why there are no answers; nil if there are, or if the first ones are still awaited.
+    /// Why the endpoint does not answer; nil if it answers, or if the monitor is still connecting.
     package var error: EndpointError? {
         switch self {
         case .unreachable(let error), .refused(let error): error

@@ -28,7 +28,7 @@ package struct ObjectRights: Hashable, Sendable {
         case no
         /// The broker allows the operation to no user, such as purging a stream.
         case never
-        /// The expression is invalid for the PCRE2 of this program, or reaches the limit of matching.
+        /// The permission's regular expression is invalid for Warren's PCRE2, or matching it exceeded the budget.
         case unknown
     }
 
@@ -36,7 +36,7 @@ package struct ObjectRights: Hashable, Sendable {
     package let name: String
     /// False for an exchange.
     package let isQueue: Bool
-    /// Only a topic exchange checks topic permissions.
+    /// Whether this is a topic exchange, the only kind of object to which topic permissions apply.
     package let isTopic: Bool
     /// The answer for each operation that the object's kind has.
     package let answers: [Operation: Answer]
@@ -44,7 +44,7 @@ package struct ObjectRights: Hashable, Sendable {
     /// Whether the client may do anything with the object.
     package var allowsAny: Bool { answers.values.contains(.yes) }
 
-    /// The rights for the queues and then the exchanges, each by name.
+    /// Computes the rights for the queues and then for the exchanges, each group sorted by name.
     package static func all(
         of permission: PermissionInfo, queues: [QueueInfo], exchanges: [ExchangeInfo], on broker: EndpointCapabilities
     ) -> [ObjectRights] {
@@ -75,8 +75,8 @@ package struct ObjectRights: Hashable, Sendable {
         return ofQueues + ofExchanges
     }
 
-    /// Reads the vhost of a permission and matches its names. With many names that takes too long for a frame, so the
-    /// monitor does the work.
+    /// Reads the queues and exchanges of a permission's vhost, and computes the rights for each. This runs in the
+    /// monitor because matching many names would take too long while a frame is drawn.
     static func read(
         _ endpoint: any Inspecting, _ permission: PermissionInfo
     ) async throws(EndpointError) -> [ObjectRights] {
@@ -86,7 +86,7 @@ package struct ObjectRights: Hashable, Sendable {
     }
 
     private static func rule(_ expression: String) -> (String) -> Answer {
-        // Both allow nothing, also on LavinMQ, where the default exchange has the empty name.
+        // Both expressions deny everything, even on LavinMQ, where they would match the default exchange's empty name.
         if expression.isEmpty || expression == "^$" { return { _ in .no } }
         if expression == ".*" { return { _ in .yes } }
         guard let pattern = try? Pattern(expression) else { return { _ in .unknown } }

@@ -1,8 +1,9 @@
 package import WarrenManagementModel
 
-/// The AMQP 1.0 links that consume a queue. The queue does not name their clients, so the connections are searched.
+/// The AMQP 1.0 links that consume a queue. The broker's answer for a queue does not name the clients of these links,
+/// so they are found by searching the connections.
 package struct QueueLinks: Hashable, Sendable {
-    /// At most this many connections are asked for their sessions: each one is a request.
+    /// At most this many connections are asked for their sessions, because each one takes a separate request.
     package static let maxConnections = 20
 
     /// A link with its client.

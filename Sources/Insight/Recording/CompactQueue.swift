@@ -4,14 +4,15 @@ import WarrenMonitor
 /// A queue at one moment, in a tenth of the memory of a `QueueInfo`. Its figures are stored apart from the rest, which
 /// rarely changes.
 struct CompactQueue: Sendable {
-    /// A queue without its figures. All moments in which it is the same share one.
+    /// A queue without its figures. Successive moments share one instance while the queue's other fields are unchanged.
     final class Shape: Sendable {
         let queue: QueueInfo
 
         init(_ queue: QueueInfo) { self.queue = queue }
     }
 
-    /// The counts, then the rates, then value and rate of each counter: the order of ``figures`` in a file.
+    /// The count fields. A file stores ``figures`` in this order: these counts, the rates, the consumer utilisation,
+    /// and then the value and rate of each message counter.
     private static var counts: [WritableKeyPath<QueueFields, Int?>] {
         [
             \.messagesReady, \.messagesUnacknowledged, \.messages, \.consumers, \.memory, \.messageBytes,
@@ -28,7 +29,7 @@ struct CompactQueue: Sendable {
 
     /// Compacts a list of queues, reusing the shapes of an earlier list where they are unchanged.
     static func all(of queues: [QueueInfo], after earlier: [CompactQueue]) -> [CompactQueue] {
-        let known = Dictionary(earlier.map { ($0.shape.queue.id, $0) }) { $1 }
+        let earlierByID = Dictionary(earlier.map { ($0.shape.queue.id, $0) }) { $1 }
         let counts = counts
         let rates = rates
         let counters = MessageStats.counters
@@ -45,7 +46,7 @@ struct CompactQueue: Sendable {
                 }
             }
             figures = Array(figures.prefix((figures.lastIndex { $0 != nil } ?? -1) + 1))
-            guard let old = known[queue.id], old.shape.queue.fields == rest else {
+            guard let old = earlierByID[queue.id], old.shape.queue.fields == rest else {
                 return CompactQueue(shape: Shape(QueueInfo(rest)), figures: figures)
             }
             return old.figures == figures ? old : CompactQueue(shape: old.shape, figures: figures)

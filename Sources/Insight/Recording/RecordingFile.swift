@@ -51,8 +51,8 @@ package final class RecordingWriter: @unchecked Sendable {
         guard file != nil else { return }
         if !hasHead { try write(RecordingLine.Head(broker: broker)) }
         hasHead = true
-        let first = past.moments.lastIndex { moment in lastTime.map { moment.state.time <= $0 } == true }
-        for moment in past.moments.dropFirst(first.map { $0 + 1 } ?? 0) {
+        let lastWritten = past.moments.lastIndex { moment in lastTime.map { moment.state.time <= $0 } == true }
+        for moment in past.moments.dropFirst(lastWritten.map { $0 + 1 } ?? 0) {
             try write(encoder.line(for: moment))
             lastTime = moment.state.time
         }

@@ -55,9 +55,10 @@ struct RecordingLine: Codable {
     var source: Source?
     var overview: Part<Overview>?
     var nodes: Part<[NodeInfo]>?
-    /// Its items are the numbers of the rows.
+    /// The page of queues, with each queue replaced by its row number.
     var queues: Part<Page<Int>>?
-    /// The rows whose queues are new or have other settings, and those that have other figures, by their numbers.
+    /// By row number, the queues that are new or whose settings have changed. `figures` likewise has the changed
+    /// figures.
     var shapes: [Int: QueueInfo]?
     var figures: [Int: [Double?]]?
     var depthsAt: Double?
@@ -70,7 +71,7 @@ struct RecordingLine: Codable {
     var cluster: [ClusterNode]?
     /// The rest of what is known of the cluster.
     var network: Cluster?
-    /// These two are for other programs. A replay does not read them.
+    /// `sides` and `signals` are written for other programs. A replay does not read them.
     var sides: [[String]]?
     var signals: [NodeSignal]?
     var probe: ProbeReading?
@@ -83,14 +84,15 @@ struct RecordingLine: Codable {
 
 /// Turns moments into lines.
 struct RecordingEncoder {
-    /// While their number stays the same, problems are written at most once per second for each this many of them.
+    /// While the number of problems is unchanged, each this many problems add one second to the pause between two
+    /// writes.
     private static let problemsPerSecondOfPause = 10
 
     private var last: Moment?
     private var rows: [QueueID: (number: Int, record: CompactQueue)] = [:]
     private var order: [Int] = []
     private var lastNumber = 0
-    /// The state whose problems were written last.
+    /// The time, number and revision of the problems that were written last.
     private var diagnosed: (time: Duration, count: Int, revision: Int)?
 
     mutating func line(for moment: Moment) -> RecordingLine {
@@ -143,13 +145,13 @@ struct RecordingEncoder {
     }
 
     private mutating func addQueues(of moment: Moment, to line: inout RecordingLine) {
-        let known = rows
-        let knownOrder = order
+        let previousRows = rows
+        let previousOrder = order
         var shapes: [Int: QueueInfo] = [:]
         var figures: [Int: [Double?]] = [:]
         rows = [:]
         order = moment.queues.map { record in
-            let old = known[record.shape.queue.id]
+            let old = previousRows[record.shape.queue.id]
             if old == nil { lastNumber += 1 }
             let number = old?.number ?? lastNumber
             if old?.record.shape !== record.shape { shapes[number] = record.shape.queue }
@@ -159,11 +161,12 @@ struct RecordingEncoder {
         }
         line.shapes = shapes.isEmpty ? nil : shapes
         line.figures = figures.isEmpty ? nil : figures
-        guard order != knownOrder || moment.state.queues != last?.state.queues else { return }
+        guard order != previousOrder || moment.state.queues != last?.state.queues else { return }
         line.queues = .init(moment.state.queues.map { $0.with(order) })
     }
 
-    /// A client may put anything into its properties, so only its names are kept.
+    /// Removes all client properties except those that name the client, because the rest may contain anything, even
+    /// secrets.
     private static func withoutProperties(_ page: Page<ConnectionInfo>) -> Page<ConnectionInfo> {
         page.with(
             page.items.map { connection in
@@ -227,13 +230,14 @@ struct RecordingDecoder {
             order = page.value?.items ?? []
             state.queues = page.sample.map { $0.with([]) }
         }
-        let known = rows
+        let previousRows = rows
         rows = [:]
         let queues = order.compactMap { number -> CompactQueue? in
             guard rows[number] == nil,
-                let shape = line.shapes?[number].map(CompactQueue.Shape.init) ?? known[number]?.shape
+                let shape = line.shapes?[number].map(CompactQueue.Shape.init) ?? previousRows[number]?.shape
             else { return nil }
-            rows[number] = CompactQueue(shape: shape, figures: line.figures?[number] ?? known[number]?.figures ?? [])
+            rows[number] = CompactQueue(
+                shape: shape, figures: line.figures?[number] ?? previousRows[number]?.figures ?? [])
             return rows[number]
         }
         moments.append(Moment(state: state, queues: queues, timeline: timeline))

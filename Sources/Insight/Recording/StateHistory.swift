@@ -17,13 +17,13 @@ package struct Moment: Sendable {
         static let shape = 2_000
     }
 
-    /// Its page of queues has no items.
+    /// The monitor's state, with the items of its page of queues moved to `queues`.
     @Indirect package var state: MonitorState
     var queues: [CompactQueue]
     /// What the timeline has gained since the moment before.
     package var timeline: ClusterTimeline
 
-    /// Its memory in bytes, roughly, without the shapes of queues that it shares with the moment before.
+    /// The moment's approximate size in bytes, not counting the queue shapes that it shares with the previous moment.
     package func size(after earlier: Moment?) -> Int {
         let shared = Set((earlier?.queues ?? []).map { ObjectIdentifier($0.shape) })
         let queueBytes = queues.reduce(0) { sum, queue in
@@ -56,7 +56,7 @@ package struct StateHistory: Sendable {
 
     /// Oldest first.
     package private(set) var moments: [Moment] = []
-    /// The newest state, while further answers of the same refresh may join it.
+    /// The newest state. It has not become a moment yet, because more answers of the same refresh may follow.
     @Indirect private var open: MonitorState?
     /// The timeline at the last moment.
     private var recording = ClusterLog()
@@ -85,7 +85,7 @@ package struct StateHistory: Sendable {
         if isChange || isDue { close() }
     }
 
-    /// Ends the newest moment.
+    /// Turns the newest recorded state into a moment, if it is not one yet.
     package mutating func close() {
         guard var state = open.take() else { return }
         let timeline = state.clusterLog.excerpt(since: recording)
@@ -102,7 +102,7 @@ package struct StateHistory: Sendable {
         state.queues.value?.items = []
         // The page is kept, so the counts of all other queues are not needed.
         state.counted?.counts.entries = []
-        // Only a file that is being written needs them, and it is at most two moments behind.
+        // Drop old signals. Only a recording in progress needs them, and it is at most two moments behind.
         if moments.count > 2 { moments[moments.count - 3].state.signals = [] }
         moments.append(Moment(state: state, queues: queues, timeline: timeline))
         size += size(at: moments.count - 1)
@@ -113,11 +113,12 @@ package struct StateHistory: Sendable {
 
     private func size(at place: Int) -> Int { moments[place].size(after: moments[..<place].last) }
 
-    /// Drops the moment that leaves the smallest gap for its age. The next one takes over its events.
+    /// Drops the moment whose removal leaves the smallest gap in time relative to its age. The next moment takes over
+    /// its events.
     private mutating func dropOne() {
         let now = moments[moments.count - 1].state.time
         var eventAt: Duration?
-        var least = (place: 0, cost: Double.infinity)
+        var cheapest = (place: 0, cost: Double.infinity)
         for place in 1..<moments.count - 2 {
             let time = moments[place].state.time
             if !moments[place].timeline.events.isEmpty { eventAt = time }
@@ -125,19 +126,19 @@ package struct StateHistory: Sendable {
                 eventAt.map { time - $0 < Self.eventReach } == true || !moments[place + 1].timeline.events.isEmpty
             let gap = moments[place + 1].state.time - moments[place - 1].state.time
             let cost = gap / max(now - time, .seconds(1)) * (isNearEvent ? Self.eventWeight : 1)
-            if cost < least.cost { least = (place, cost) }
+            if cost < cheapest.cost { cheapest = (place, cost) }
         }
-        size -= size(at: least.place) + size(at: least.place + 1)
-        let dropped = moments.remove(at: least.place)
-        let events = dropped.timeline.events + moments[least.place].timeline.events
-        moments[least.place].timeline.events = events.suffix(Self.maxEventsPerMoment)
-        size += size(at: least.place)
+        size -= size(at: cheapest.place) + size(at: cheapest.place + 1)
+        let dropped = moments.remove(at: cheapest.place)
+        let events = dropped.timeline.events + moments[cheapest.place].timeline.events
+        moments[cheapest.place].timeline.events = events.suffix(Self.maxEventsPerMoment)
+        size += size(at: cheapest.place)
     }
 
-    /// The last moment up to a time, or else the first.
+    /// The index of the last moment at or before `time`, or 0 if there is none.
     package func place(at time: Duration) -> Int { moments.lastIndex { $0.state.time <= time } ?? 0 }
 
-    /// The whole state of a moment.
+    /// Rebuilds the full state of the moment at an index, including its history and cluster log.
     package func state(at place: Int) -> MonitorState {
         let start = moments[place].state.time - Self.chartTime
         var history = History()

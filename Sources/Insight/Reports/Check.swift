@@ -72,7 +72,8 @@ package struct Check {
         return Check(monitor, muting: muting(monitor), vhost: vhost)
     }
 
-    /// What the broker still has to send. A broker that has just stopped answering has no overdue list yet.
+    /// The data that the broker still has to send. If the broker has only just stopped answering, no list is overdue
+    /// yet, so the queues are reported as overdue.
     private static func unread(in verdict: Verdict, _ monitor: MonitorState) -> [Gap] {
         let gaps = verdict.notChecked.filter(\.isInProgress)
         return gaps.isEmpty && monitor.status == .stale ? [.overdue([.queues])] : gaps
@@ -147,7 +148,7 @@ package struct Check {
 
     // MARK: JSON
 
-    /// The document of a check that could not begin. It has the same fields as any other.
+    /// The JSON document for a check that could not start. It has the same fields as that of a completed check.
     package static func document(endpoint: String?, error: String) -> JSONValue {
         .object([
             "endpoint": endpoint.map(JSONValue.string) ?? .null, "observed_seconds": .integer(0),

@@ -4,7 +4,7 @@ import WarrenManagementModel
 
 /// A report as lines, for the panel and for `warren drill run`.
 extension DrillReport {
-    /// Its verdict, and how many experiments were skipped.
+    /// The drill's verdict and the number of skipped experiments, or the current step while the drill runs.
     package var summary: String {
         guard let verdict else { return "running, step \(max(1, checks.count))" }
         let skipped = checks.count { $0.verdict == .skipped }
@@ -16,7 +16,7 @@ extension DrillReport {
     /// How a line stands out. A step that is still running has no verdict.
     package enum Tone { case plain, dim, verdict(Verdict?) }
 
-    /// Its experiments and problems in lines of some width. `wrap` breaks a text at a number of columns.
+    /// Formats the experiments and problems as lines of `width` columns. `wrap` breaks a text at a number of columns.
     package func lines(width: Int, wrap: (String, Int) -> [String]) -> [(text: String, tone: Tone)] {
         /// A text after a label. Continuation lines are indented by the label's width.
         func labelled(_ label: String, _ text: String, _ tone: Tone) -> [(text: String, tone: Tone)] {
@@ -41,7 +41,7 @@ extension DrillReport {
 }
 
 extension DrillReport.Table {
-    /// The range of widths, in columns, of the longest bar. With less room there are no bars.
+    /// The minimum and maximum width of the longest bar, in columns. If the minimum does not fit, no bars are drawn.
     private static let minBar = 5
     private static let maxBar = 40
 
@@ -57,13 +57,15 @@ extension DrillReport.Table {
                 return isNumber ? gap + cell : cell + gap
             }
         }
-        let most = bars.max() ?? 0
+        let maxValue = bars.max() ?? 0
         return all.indices.map { row in
             var line = columns.map { $0[row] }.joined(separator: "  ")
-            let room = min(Self.maxBar, width - line.count - 2)
-            if room >= Self.minBar, most > 0, bars.indices.contains(row - 1), bars[row - 1] > 0 {
+            let barWidth = min(Self.maxBar, width - line.count - 2)
+            if barWidth >= Self.minBar, maxValue > 0, bars.indices.contains(row - 1), bars[row - 1] > 0 {
                 line +=
-                    "  " + String(repeating: "▇", count: max(1, Int((bars[row - 1] / most * Double(room)).rounded())))
+                    "  "
+                    + String(
+                        repeating: "▇", count: max(1, Int((bars[row - 1] / maxValue * Double(barWidth)).rounded())))
             }
             while line.last == " " { line.removeLast() }
             return line

@@ -4,7 +4,7 @@ package import WarrenManagementModel
 package import WarrenMonitor
 package import WarrenRecording
 
-/// Turns the states of a monitor into events, and keeps the newest: what the Events panel lists and a recording holds.
+/// Derives events from the states of a monitor and keeps the newest ones, for the Events panel and for recordings.
 package struct EventHistory: Sendable {
     package static let maxEvents = 1_000
     /// If many problems begin or end at once, only this many are listed individually.
@@ -12,15 +12,17 @@ package struct EventHistory: Sendable {
 
     /// In the order in which they became known.
     package private(set) var events: [LoggedEvent] = []
-    /// Those that are not in a file yet.
+    /// The events that have not been written to a file yet.
     private var unsaved: [LoggedEvent] = []
     /// How many of the oldest events were dropped to make room.
     package private(set) var dropped = 0
-    /// The time of the monitor's last state that was looked at, and the events of its timeline without their texts.
+    /// The time of the last monitor state that was observed.
     private var seenAt: Duration?
+    /// The timeline events that have already been added, with their texts removed for comparison.
     private var told: Set<ClusterTimeline.Event> = []
-    /// The revision of the log that was looked at, and how bad each of its problems was at worst.
+    /// The revision of the problem log that was last observed.
     private var revision = 0
+    /// The highest severity that each open problem has reached.
     private var problems: [Problem.Key: Problem.Severity] = [:]
     /// The sides of the cluster's partition.
     private var partition: String?
@@ -55,7 +57,7 @@ package struct EventHistory: Sendable {
     }
 
     private mutating func observeCluster(_ log: ClusterLog) {
-        // A later answer may repeat an event with more text.
+        // Compare events without their text, because a later answer may repeat an event with more text.
         let keys = log.events.map {
             ClusterTimeline.Event(
                 at: $0.at, kind: $0.kind, node: $0.node, queue: $0.queue, state: $0.state, fault: $0.fault)
@@ -86,11 +88,11 @@ package struct EventHistory: Sendable {
         guard log.revision != revision else { return }
         // The cluster's log already reports nodes and links, and more precisely.
         let open = log.open.filter { $0.severity > .info && ![.nodeDown, .partition].contains($0.kind) }
-        let known = problems
+        let previousSeverities = problems
         revision = log.revision
-        problems = Dictionary(open.map { ($0.key, max($0.severity, known[$0.key] ?? .info)) }) { $1 }
-        var news = open.filter { known[$0.key] ?? .info < $0.severity }.map { LoggedEvent($0, at: now) }
-        for key in known.keys where problems[key] == nil {
+        problems = Dictionary(open.map { ($0.key, max($0.severity, previousSeverities[$0.key] ?? .info)) }) { $1 }
+        var news = open.filter { previousSeverities[$0.key] ?? .info < $0.severity }.map { LoggedEvent($0, at: now) }
+        for key in previousSeverities.keys where problems[key] == nil {
             // A problem that was replaced by another one of the same object has not been resolved.
             guard let problem = (log.ended + log.open).last(where: { $0.key == key }), !problem.isSuperseded else {
                 continue
@@ -129,8 +131,8 @@ extension LoggedEvent {
 }
 
 extension NodeState {
-    /// How serious the state is. A planned absence is not a failure, but the cluster tolerates one less failure during
-    /// it.
+    /// How serious the state is. A planned stop is a warning, because the cluster tolerates one failure fewer
+    /// meanwhile.
     package var level: LoggedEvent.Level {
         switch self {
         case .running: .plain

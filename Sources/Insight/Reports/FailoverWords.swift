@@ -3,12 +3,12 @@ package import WarrenDiagnosis
 package import WarrenManagementModel
 package import WarrenMonitor
 
-/// The times and lengths of a failover, for its panel and for the report.
+/// Formats the times and durations of a failover, for the failover panel and for the report.
 package enum FailoverWords {
-    /// The smallest time that is shown if times have only one decimal. A coarser precision has no exact milliseconds.
+    /// The resolution of a time with one decimal. Milliseconds are shown only if the precision is finer than this.
     private static let tenthOfSecond: Milliseconds = 100
 
-    /// A span in up to seven cells: "84 ms", "1.23 s", "7.0 s", "2 min".
+    /// Formats a duration in at most seven columns: "84 ms", "1.23 s", "7.0 s", "2 min".
     package static func span(_ milliseconds: Double) -> String {
         let value = max(0, milliseconds)
         switch value {
@@ -19,7 +19,7 @@ package enum FailoverWords {
         }
     }
 
-    /// A span that is still growing. Its last digit is left out.
+    /// Formats a duration that is still growing, with an ellipsis and at most one decimal: "1.2 s…".
     package static func lasting(_ milliseconds: Double) -> String {
         milliseconds < 1_000 || milliseconds >= 99_950
             ? span(milliseconds) + "…" : tenths(milliseconds / 1_000) + " s…"
@@ -35,7 +35,8 @@ package enum FailoverWords {
         return "\(sign)\(whole / 1_000).\(String(repeating: "0", count: 3 - rest.count))\(rest)"
     }
 
-    /// The same for an event. An event seen by a poll happened earlier, so its time begins with "by".
+    /// Formats the time of an event after the incident. If the event was found by polling, it may have happened
+    /// earlier, so the time begins with "by".
     package static func offset(_ line: FailoverTimeline.EventLine, precision: Double) -> String {
         (line.event.notBefore == nil ? "" : "by ") + offset(line.offset, precision: precision)
     }
@@ -83,7 +84,8 @@ package enum FailoverWords {
         return length(least: time.least, most: most)
     }
 
-    /// Seconds in up to four cells, rounded up or down so that a bound stays correct.
+    /// Formats seconds in about four columns. `rule` rounds a lower bound down and an upper bound up, so that it stays
+    /// true.
     private static func seconds(_ value: Double, _ rule: FloatingPointRoundingRule) -> String {
         if value >= 9.9 { return "\(Int(min(value, 99_999).rounded(rule)))" }
         let tenths = Int((max(0, value) * 10).rounded(rule))
@@ -106,7 +108,8 @@ extension Cluster {
     /// How many nodes serve; "?" if the state of one is not known.
     package var servingCount: String { hasUnknownNodes ? "?" : "\(nodes.count(where: \.isServing))" }
 
-    /// Several nodes that do not run, in few words: "2 nodes down", "2 nodes cut off", "no majority". Nil unless there are several.
+    /// A short summary of the nodes that are not running: "2 nodes down", "2 nodes cut off", "no majority". Nil if
+    /// there are fewer than two such nodes.
     package var absentNodes: String? {
         let absent = nodes.filter { $0.state != .running && $0.state != .unknown }
         guard absent.count > 1 else { return nil }

@@ -5,7 +5,7 @@ import WarrenPattern
 
 /// Decides which problems of a broker are muted: those that the user has muted, and the losses of `lossy_queues`.
 package struct Muting {
-    /// What a queue that is meant to lose messages may do.
+    /// The kinds of problem that are muted for a queue in `lossy_queues`, because it is expected to lose messages.
     private static let ofLossyQueues: Set<Problem.Kind> = [
         .queueFull, .messagesExpire, .messagesDisappear, .noConsumer,
     ]

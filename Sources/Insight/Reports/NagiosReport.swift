@@ -40,7 +40,8 @@ package struct NagiosReport {
         let calm = check.verdict.notChecked.isEmpty ? "no problems" : "no problem seen"
         summary = parts.isEmpty ? calm : parts.joined(separator: "; ")
         details = check.lines
-        // A count from an incomplete check would be drawn as if it were true.
+        // Report "U" (unknown) after an incomplete check, because a partial count would be graphed as if it were
+        // correct.
         performanceData = Problem.Severity.allCases.reversed().map { severity in
             let count = obstacle == nil ? String(all.count { $0.severity == severity }) : "U"
             return "\(severity.word)=\(count);;;0"
@@ -49,7 +50,7 @@ package struct NagiosReport {
 
     /// The first line has the state. Names may contain control characters.
     package var lines: [String] {
-        // Whatever follows a pipe is performance data.
+        // Replace pipes, because Nagios treats whatever follows a pipe as performance data.
         func plain(_ text: String) -> String { text.replacing("|", with: "¦") }
         let text = plain(summary.replacing("\n", with: " "))
         let first = "WARREN \("\(state)".uppercased()) - \(text)"

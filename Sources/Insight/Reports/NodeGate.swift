@@ -16,7 +16,7 @@ package struct NodeGate {
         let observation: Duration
         /// How much longer to wait for a yes.
         let wait: Duration
-        /// How much longer again to wait for the data of a slow broker.
+        /// How long to keep waiting after `wait` has passed, if a slow broker has not sent its data yet.
         let timeout: Duration
 
         package init(observation: Duration, wait: Duration, timeout: Duration) {
@@ -30,7 +30,7 @@ package struct NodeGate {
 
     private let question: Question
     private let node: String
-    /// The objections that stand, the strongest first, and those that the user has accepted.
+    /// The objections that remain, the strongest first, and the objections whose risk the user has accepted.
     private let objections, accepted: [StopCheck.Objection]
 
     package var isYes: Bool { objections.isEmpty }
@@ -126,7 +126,7 @@ package struct NodeGate {
         ])
     }
 
-    /// The document of a question that could not be answered. It has the same fields as any other.
+    /// The JSON document for a question that could not be answered. It has the same fields as ``document``.
     package static func document(node: String, error: String) -> JSONValue {
         .object([
             "node": .string(node), "answer": "unknown", "reasons": .array([]), "accepted": .array([]),

@@ -15,8 +15,8 @@ extension Problem {
     /// "orders: no consumer: 12 ready."
     package var sentence: String { clause + "." }
 
-    /// How long it has lasted at a time of the monitor: "2m", or ">2m" if it was there before the evidence begins. Nil if
-    /// nothing is known.
+    /// How long the problem has lasted at the monitor's `time`: "2m", or ">2m" if it began before the earliest
+    /// evidence. Nil if its start is unknown and it was seen for less than a second.
     package func age(at time: Duration) -> String? {
         let age = time - .seconds(min(max(begin, -1e10), 1e10))
         guard age >= .seconds(1) else { return isBeginKnown ? "now" : nil }
@@ -25,7 +25,7 @@ extension Problem {
 }
 
 extension Problem.Severity {
-    /// Its name in all texts. The raw value is its name in JSON and in recordings.
+    /// The severity's name in text for people. JSON and recordings use the raw value instead.
     package var word: String { self == .info ? "note" : rawValue }
 }
 

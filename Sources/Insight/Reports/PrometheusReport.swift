@@ -58,12 +58,13 @@ package struct PrometheusReport {
             let pairs = ([("broker", broker)] + labels).map { "\($0.0)=\"\(Self.escaped($0.1))\"" }
             return "\(name){\(pairs.joined(separator: ","))} \(value)"
         }
-        // The collector drops a whole file that has a series twice.
+        // Remove duplicates, because the collector rejects the whole file if a series appears twice.
         lines += ["# HELP \(name) \(help)", "# TYPE \(name) gauge"] + samples.uniqued()
     }
 
     private static func escaped(_ value: String) -> String {
-        // Escape scalar by scalar, because a combining mark would hide a quotation mark inside its character.
+        // Escape scalar by scalar, because a quotation mark followed by a combining mark would not match as a
+        // `Character`.
         value.visible.unicodeScalars.map { $0 == "\\" || $0 == "\"" ? "\\\($0)" : String($0) }.joined()
     }
 }

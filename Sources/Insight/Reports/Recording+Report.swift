@@ -58,14 +58,14 @@ private struct Report {
     private static let endTolerance: Milliseconds = 12_000
     /// The length of a period without an end is unknown unless it was seen for this long.
     private static let minKnownLength: Milliseconds = 100
-    /// The report lists a time without rates and lists if it was longer than this.
+    /// A period without fresh rates and lists is reported under "Not measured" if it was longer than this.
     private static let minStaleTime = Duration.seconds(10)
     /// A sentence names at most this many items.
     private static let maxListed = 3
 
     let recording: Recording
     let offset: Duration
-    /// What the reader has asked for, in seconds since 1970, and the moments in that time.
+    /// The time range that the user asked for, in seconds since 1970. `moments` has the moments within it.
     let times: ClosedRange<Double>
     let moments: [Moment]
     let last: MonitorState
@@ -81,7 +81,7 @@ private struct Report {
     private func isInTime(until end: Double) -> Bool { log.wallClock(at: end) >= times.lowerBound }
 
     var text: String {
-        // The first answers may have taken long.
+        // The first event may precede the first moment, because the broker's first answers may have been slow.
         let firstEvent = log.isPolled ? log.events.first.map { log.wallClock(at: $0.at) } : nil
         let start = max(times.lowerBound, min(moments[0].wallClock, firstEvent ?? .infinity))
         let end = last.wallClock + last.time / .seconds(1)
@@ -117,8 +117,8 @@ private struct Report {
         ].compactMap { $0 }.joined(separator: "\n\n")
     }
 
-    /// The longest outage that affected clients. Nil if there was none, or if an unseen restart was longer, in which
-    /// case the summary begins with the longest absence of a node.
+    /// A sentence about the longest outage that affected clients. Nil if there was none, or if an unobserved restart
+    /// may have lasted longer, in which case the summary begins with the longest absence of a node.
     private func longestOutage(_ nodes: [Absence], _ queues: [QueueOutage]) -> String? {
         guard let longest = (queues.map(\.outage) + probeOutages).max(by: { $0.milliseconds < $1.milliseconds }),
             !nodes.contains(where: { $0.isUnseenRestart && $0.milliseconds > longest.milliseconds })
@@ -202,8 +202,8 @@ private struct Report {
             }
     }
 
-    /// A RabbitMQ 3 node that restarted after a partition, automatically or not. Such a node takes the other side's
-    /// data.
+    /// The name of a RabbitMQ 3 node that restarted after a partition, automatically or not. Such a node discards its
+    /// own data and takes the other side's.
     private var restartedApart: String? {
         guard let broker = last.capabilities, broker.product == .rabbitMQ, broker.mirrorsQueues else { return nil }
         return log.nodes.first { node in
@@ -261,7 +261,7 @@ private struct Report {
     private var nodes: [Absence] {
         let names = Set(log.nodes.map(\.name)).union(log.events.filter { $0.kind == .removed }.map(\.node))
         let gaps = Set(log.unobserved.map(\.from))
-        // A start takes a moment, and a time that was not observed has a line of its own.
+        // Leave out brief starts, which are normal, and unobserved periods, which are listed under "Not measured".
         func isNotable(_ period: ClusterLog.Period) -> Bool {
             if period.state == .unknown { return !gaps.contains(period.from) && period.least >= Self.minNotableUnknown }
             return period.state != .starting || period.least >= Self.minNotableStart
@@ -441,6 +441,6 @@ private struct Report {
 }
 
 extension ClusterLog.Period {
-    /// The middle of its possible lengths, to compare it with others.
+    /// The midpoint between the period's shortest and longest possible length, for comparing periods.
     fileprivate var likelyLength: Double { (least + (most ?? least)) / 2 }
 }

@@ -33,7 +33,8 @@ extension RecordingWriter {
             endpoints: endpoints, interval: interval, visible: Self.resources, queues: .fullest(in: vhost),
             diagnosis: diagnosis
         ) { publish.yield($0) }
-        // Polling has its own task, because the probe still deletes its queues and reports that after the cancellation.
+        // Polling has its own task so that it outlives the cancellation, after which the probe still deletes its queues
+        // and reports that.
         let polling = Task { await client.run() }
         defer { polling.cancel() }
         defer { close() }
@@ -41,7 +42,7 @@ extension RecordingWriter {
         var past = StateHistory()
         var history = EventHistory()
         var countedAt: Duration?
-        // A vhost that is deleted later is part of what is recorded.
+        // Only a vhost that is missing at the start is an error. If it is deleted later, the recording continues.
         var hasFoundVhost = false
         var failure: (any Error)?
         do {

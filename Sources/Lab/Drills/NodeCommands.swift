@@ -5,7 +5,7 @@ import WarrenConfig
 package struct NodeCommands: NodeControl {
     private struct Failure: Error, CustomStringConvertible { let description: String }
 
-    /// A restart command may wait until the node has started.
+    /// The time limit for each command. It is long, because a restart command may wait until the node has started.
     private static let timeout = Duration.seconds(300)
 
     private let crashCommand: String
@@ -23,8 +23,8 @@ package struct NodeCommands: NodeControl {
 
     private func run(_ command: String, _ option: String, _ node: DrillNode) async throws {
         do throws(UserCommand.Failure) {
-            // The name comes from the broker, so it is an argument and never a part of the script. SIGPIPE is ignored,
-            // because after ctrl-c nobody may be reading the error output, and a restart must still finish.
+            // The node's name comes from the broker, so pass it as an argument to prevent shell injection. SIGPIPE is
+            // ignored, because after ctrl-c nobody may be reading the error output, and a restart must still finish.
             let script = "trap '' PIPE; \(command.trimmingCharacters(in: .whitespacesAndNewlines)) \"$1\""
             try await UserCommand.run(
                 ["/bin/sh", "-c", script, "sh", node.name], variables: ["WARREN_NODE_NUMBER": "\(node.place + 1)"],

@@ -4,9 +4,9 @@ public enum ReplyCode: UInt16, Hashable, Sendable, CaseIterable {
     case success = 200
     /// A message was too large.
     case contentTooLarge = 311
-    /// No queue takes the message.
+    /// A mandatory message could not be routed to any queue.
     case noRoute = 312
-    /// No consumer takes the message at once.
+    /// An immediate message could not be delivered to a consumer at once.
     case noConsumers = 313
     /// An operator closed the connection.
     case connectionForced = 320
@@ -39,7 +39,7 @@ public enum ReplyCode: UInt16, Hashable, Sendable, CaseIterable {
     /// The broker failed.
     case internalError = 541
 
-    /// The name that begins a reply text.
+    /// The code's name, such as "NOT_FOUND", with which a reply text begins.
     public var name: String {
         switch self {
         case .success: "REPLY_SUCCESS"

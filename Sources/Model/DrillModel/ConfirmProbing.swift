@@ -1,7 +1,8 @@
 package import WarrenManagementModel
 
-/// Measures outages as clients experience them. It publishes numbered messages through each node into small queues of
-/// its own, and consumes them. The monitor has no AMQP client, so its caller provides the probe.
+/// A probe that measures outages as clients experience them. It publishes numbered messages through each node into
+/// small queues of its own, and consumes them. This is a protocol because the monitor has no AMQP client, so the
+/// monitor's caller provides the implementation.
 package protocol ConfirmProbing: Sendable {
     /// Runs until the task is cancelled, and then deletes its queues. The last report says that it has ended.
     ///
@@ -17,10 +18,10 @@ package struct ProbeReading: Hashable, Sendable, Codable {
     package static let prefix = "warren.probe."
     /// The time between two messages from one node to one queue.
     package static let interval = Duration.milliseconds(100)
-    /// After this time without a consumer the broker deletes the queues of a probe that was killed.
+    /// The `x-expires` of the probe's queues, so that the broker deletes them if the probe's process is killed.
     package static let expiry = Duration.seconds(300)
 
-    /// The time from one confirm to the next, if that is longer than three times the ``interval``.
+    /// A gap between two confirms that is longer than three times the ``interval``.
     package struct Outage: Hashable, Sendable, Codable {
         /// The time of the last confirm before the outage.
         package var from: Double
@@ -33,12 +34,12 @@ package struct ProbeReading: Hashable, Sendable, Codable {
         }
     }
 
-    /// A node through which the probe publishes, or one of its queues.
+    /// The measurements for one of the probe's queues, or for one node through which it publishes.
     package struct Line: Hashable, Sendable, Codable {
         /// The name of the queue or the node. If a node's name is not known, this is its AMQP address.
         package var name: String
-        /// The outages, oldest first. A node has one when any queue gives no confirm through it. A queue has one when
-        /// it gives no confirm through any node.
+        /// The outages, oldest first. A node has an outage while at least one queue confirms nothing through that node.
+        /// A queue has an outage while it confirms nothing through any of the nodes.
         package var outages: [Outage]
         /// Why the probe has no connection to a node.
         package var trouble: String?
@@ -52,17 +53,17 @@ package struct ProbeReading: Hashable, Sendable, Codable {
 
     /// The vhost of the queues, and the prefix of their names.
     package var name: QueueID
-    /// When it began to publish.
+    /// When the probe began to publish.
     package var start: Double
     /// The time of this reading.
     package var end: Double
-    /// Empty until the queues are declared.
+    /// The measurements for each node. Empty until the queues are declared.
     package var nodes: [Line] = []
-    /// One for each node, in the same order.
+    /// The measurements for each of the probe's queues. There is one queue for each node, in the order of `nodes`.
     package var queues: [Line] = []
     /// Messages that were confirmed.
     package var confirmed = 0
-    /// Confirmed messages that have not arrived, although every node has worked for ten seconds since.
+    /// The number of confirmed messages that have not arrived, even after ten seconds without an outage on any node.
     package var lost = 0
     /// Confirmed messages that are overdue but may still arrive, because an unavailable node may hold them.
     package var awaited = 0
@@ -70,10 +71,10 @@ package struct ProbeReading: Hashable, Sendable, Codable {
     package var duplicated = 0
     /// Whether the probe has stopped publishing.
     package var hasEnded = false
-    /// Why it could not begin, or could not delete its queues.
+    /// Why the probe could not start, or could not delete its queues.
     package var failure: String?
 
-    /// What became of its messages; nil until its queues are declared.
+    /// How many of the probe's messages were confirmed, lost and duplicated. Nil until its queues are declared.
     package var counts: ClusterTimeline.Clients? {
         nodes.isEmpty ? nil : .init(confirmed: confirmed, lost: lost, duplicated: duplicated)
     }

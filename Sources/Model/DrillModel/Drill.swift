@@ -1,5 +1,5 @@
-/// An experiment that proves or refutes one claim about a broker's reliability. The module `Drills` runs it; the audit
-/// and the console name it.
+/// An experiment that proves or refutes one claim about a broker's reliability. The module `Drills` runs drills. The
+/// audit and the console only refer to them by this type.
 package enum Drill: String, CaseIterable, Sendable, Codable {
     /// `tx.commit` and `tx.rollback`.
     case transactions
@@ -38,7 +38,7 @@ package enum Drill: String, CaseIterable, Sendable, Codable {
 
 /// Runs drills for the console, which has no AMQP client of its own.
 package protocol DrillRunning: Sendable {
-    /// Runs a drill, removes what it has declared, and returns its report. `progress` gets the report so far before each
-    /// step. If the task is cancelled, the drill cleans up and its verdict is ``DrillReport/Verdict/unfinished``.
+    /// Runs a drill, removes what it has declared, and returns its report. `progress` gets the report so far before
+    /// each step. If the task is cancelled, the drill cleans up and its verdict is ``DrillReport/Verdict/unfinished``.
     func run(_ drill: Drill, progress: @escaping @Sendable (DrillReport) -> Void) async -> DrillReport
 }

@@ -1,6 +1,6 @@
 /// What a drill did and saw, and its verdict.
 package struct DrillReport: Hashable, Sendable, Codable {
-    /// The answer to a claim, from the mildest to the worst.
+    /// The result of testing a claim. The cases are ordered from the mildest to the worst.
     package enum Verdict: String, CaseIterable, Comparable, Sendable, Codable {
         /// The experiment is not possible here.
         case skipped
@@ -15,7 +15,7 @@ package struct DrillReport: Hashable, Sendable, Codable {
         /// The broker broke its promise.
         case fails
 
-        /// Whether the left one is milder.
+        /// Whether `left` is a milder verdict than `right`.
         package static func < (left: Verdict, right: Verdict) -> Bool {
             allCases.firstIndex(of: left) ?? 0 < allCases.firstIndex(of: right) ?? 0
         }
@@ -23,22 +23,23 @@ package struct DrillReport: Hashable, Sendable, Codable {
 
     /// One experiment of a drill.
     package struct Check: Hashable, Sendable, Codable {
-        /// What it tests.
+        /// The claim that the experiment tests.
         package var claim: String
-        /// The steps of the experiment; empty if it was skipped. Without a verdict, not all of them were done.
+        /// A description of the experiment's steps; empty if it was skipped. While `verdict` is nil, some of the steps
+        /// have not been done.
         package var did: String
-        /// Whether the drill's claim stays untested without it.
+        /// Whether this is the drill's main experiment. If it is skipped, the drill's claim remains untested.
         package var isMain: Bool
-        /// What it saw, or why it was skipped.
+        /// What the experiment observed, or why it was skipped.
         package var saw = ""
         /// Its verdict; nil while it runs.
         package var verdict: Verdict?
-        /// The numbers of `saw` and `table` by name, for scripts.
+        /// The numbers that appear in `saw` and `table`, by name, for use in scripts.
         package var figures: [String: Double] = [:]
-        /// More of what it saw.
+        /// Further observations, as a table.
         package var table: Table?
 
-        /// An experiment that has not ended.
+        /// Creates the entry for an experiment that has just started.
         package init(claim: String, did: String, isMain: Bool = false) {
             self.claim = claim
             self.did = did
@@ -52,7 +53,7 @@ package struct DrillReport: Hashable, Sendable, Codable {
         package var heads: [String]
         /// The cells, row by row.
         package var rows: [[String]]
-        /// The length of a bar behind each row, in any unit; empty for no chart.
+        /// The length of the bar drawn for each row, in any unit; empty if there is no chart.
         package var bars: [Double]
 
         /// A table, by default without a chart.
@@ -64,7 +65,7 @@ package struct DrillReport: Hashable, Sendable, Codable {
     }
 
     package let drill: Drill
-    /// Where it ran: "RabbitMQ 4.3.6, 3 nodes".
+    /// The broker that the drill ran on, such as "RabbitMQ 4.3.6, 3 nodes".
     package var broker = ""
     /// Its experiments so far.
     package var checks: [Check] = []
@@ -78,8 +79,8 @@ package struct DrillReport: Hashable, Sendable, Codable {
     /// Creates the report of a drill that has not run any experiment yet.
     package init(_ drill: Drill) { self.drill = drill }
 
-    /// Sets the verdict. If there was a problem, it is at best ``Verdict/unfinished``. If the main experiment was
-    /// skipped, it cannot be ``Verdict/holds``.
+    /// Sets the drill's verdict to the worst verdict of its experiments. If there was a problem, the verdict is at best
+    /// ``Verdict/unfinished``. If the main experiment was skipped, the verdict cannot be ``Verdict/holds``.
     package mutating func finish() {
         verdict = (checks.map { $0.verdict ?? .unfinished } + [problems.isEmpty ? .skipped : .unfinished]).max()
         if verdict == .holds, checks.contains(where: { $0.isMain && $0.verdict == .skipped }) { verdict = .skipped }

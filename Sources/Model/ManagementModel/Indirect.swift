@@ -1,9 +1,11 @@
-/// Keeps a large value on the heap, so that its owner is cheap to copy. The value itself is copied only for a change.
+/// Keeps a large value on the heap, so that its owner is cheap to copy. The value itself is copied only on write.
 ///
-/// It also shortens the build: for each type that holds a large structure, the compiler writes code to copy all its fields.
+/// It also shortens the build: for each type that holds a large structure, the compiler writes code to copy all its
+/// fields.
 @propertyWrapper
 @usableFromInline package struct Indirect<Value: Sendable>: Sendable {
-    /// It is changed only while it has one owner, whose accesses the compiler checks.
+    /// The heap storage. Skipping the `Sendable` and exclusivity checks is safe, because a box is mutated only while it
+    /// has a single owner, and the compiler checks the accesses to that owner.
     @usableFromInline final class Box: @unchecked Sendable {
         @usableFromInline @exclusivity(unchecked) var value: Value
 
@@ -28,7 +30,7 @@
 }
 
 extension Indirect: Equatable where Value: Equatable {
-    /// O(1) for a copy that has not changed.
+    /// Takes O(1) if one side is an unmodified copy of the other, because they then share their storage.
     @usableFromInline package static func == (left: Self, right: Self) -> Bool {
         left.box === right.box || left.box.value == right.box.value
     }

@@ -46,8 +46,8 @@ extension FieldValue {
     /// The bytes of a string; nil for any other type.
     var bytes: [UInt8]? { if case .bytes(let bytes) = self { bytes } else { nil } }
 
-    /// A plausible timestamp is less than this many seconds since 1970, which is after the year 5000. Some clients send
-    /// milliseconds instead.
+    /// The upper bound of a plausible timestamp, in seconds since 1970 (after the year 5000). It rules out the
+    /// timestamps of clients that send milliseconds.
     private static let maxPlausibleSeconds = 100_000_000_000
 
     /// The value as seconds since 1970; nil if it is not a plausible time.
@@ -70,7 +70,7 @@ extension FieldValue {
 }
 
 extension FieldTable {
-    /// A table as the management API has listed it, ordered by name.
+    /// Converts a JSON object from the management API to a table, with its fields sorted by name.
     package init(json: [String: JSONValue]) {
         self.init(json.sorted { $0.key < $1.key }.map { Pair(name: $0.key, value: FieldValue($0.value)) })
     }

@@ -3,13 +3,15 @@ import WarrenAMQP
 import WarrenManagementModel
 package import WarrenTopology
 
-/// Where and why a message failed. The browser's list, its filter, its groups and sending back all use this definition.
+/// Where and why a message failed. The message browser uses this to list, filter and group messages, and to send them
+/// back to where they failed.
 package struct MessageFailure: Hashable, Sendable {
     /// Where a message was when it failed.
     package enum Origin: Hashable, Sendable {
-        /// `vhost` is nil if the source of the name gives none.
+        /// A queue that is known by name. `vhost` is nil if the message does not record it.
         case queue(String, vhost: String? = nil)
-        /// The queue that the message reached through its `exchange` with its `key`.
+        /// A queue that is known only by the route that led to it: ``MessageFailure/exchange`` and
+        /// ``MessageFailure/keys``.
         case routed
     }
 
@@ -34,10 +36,10 @@ package struct MessageFailure: Hashable, Sendable {
 }
 
 extension ReadMessage {
-    /// Where and why the message failed; nil if it shows no failure. The first of these that it has is used:
+    /// Where and why the message failed; nil if it shows no failure. The first of these that the message has is used:
     ///
     /// 1. The latest death in which a consumer failed: a rejection, or the delivery limit.
-    /// 2. The origin that a framework has noted. Any publisher can write that.
+    /// 2. The origin that a framework has recorded, which any publisher could forge.
     /// 3. The latest death.
     ///
     /// Expiring in a framework's delay queue is not a failure.
@@ -48,6 +50,7 @@ extension ReadMessage {
         }
         if let noted = notedFailure { return noted }
         if let death = deaths.first { return failure(at: death) }
+        // Without a usable `x-death` entry, fall back on the headers that summarise the last and first deaths.
         for prefix in ["x-last-death-", "x-first-death-"] {
             let reason = text(in: .header(prefix + "reason"))
             guard let queue = text(in: .header(prefix + "queue")), !Self.isEndOfDelay(reason, in: queue) else {
@@ -80,14 +83,15 @@ extension ReadMessage {
     private func failure(at death: Death) -> MessageFailure {
         let queue = death.queue ?? ""
         let origin = workQueue(for: queue)
-        // The route of a scheduled task led to the scheduling queue.
+        // Omit the exchange and keys of a scheduled task, because they lead to the scheduling queue, not to the origin.
         guard origin == queue else { return MessageFailure(reason: death.reason, origins: [.queue(origin)]) }
         return MessageFailure(
             reason: death.reason, origins: [.queue(queue)], exchange: death.exchange, keys: death.keys)
     }
 
-    /// The queue itself, or the one for which it holds scheduled tasks. Any application may use the same suffix as a
-    /// framework, so the body must come from that framework too.
+    /// If `queue` holds a framework's scheduled tasks, returns the queue that the tasks are meant for. Otherwise
+    /// returns `queue`. Scheduling queues are recognised by a suffix that any application might use, so the message
+    /// body must also come from a framework.
     private func workQueue(for queue: String) -> String {
         let isOfFramework = FrameworkProfile.all.compactMap(\.bodyPrefix).contains { body.starts(with: $0.utf8) }
         return isOfFramework ? FrameworkProfile.workQueue(ofSchedulingQueue: queue) ?? queue : queue
@@ -98,11 +102,11 @@ extension ReadMessage {
         for profile in FrameworkProfile.all {
             switch profile.origin {
             case .queue(let field)?:
-                // A body names its queue from the start, so only an error shows that the message has failed.
+                // A JSON body names its queue even before any failure, so it counts only if it also has an error.
                 if case .json = field, text(in: profile.error, of: profile) == nil { continue }
                 if let name = text(in: field, of: profile) { failure.origins.append(.queue(workQueue(for: name))) }
             case .address(let field)?:
-                // An address that cannot be read names no queue, so the message stays.
+                // An unparsable address is used as the name. It matches no queue, so the message is not sent back.
                 if let address = text(in: field) {
                     failure.origins.append(.queue(atAddress: address) ?? .queue(address))
                 }
@@ -135,14 +139,16 @@ extension ReadMessage {
 
     private static func firstLine(of text: String) -> String {
         let line = text.prefix { !$0.isNewline }
-        // Rebus begins with a count and a time, which would put each message into a group of its own.
+        // Rebus starts its error with a count and a time. Drop them, because they would put each message into a group
+        // of its own.
         guard line.contains(" unhandled exception"), let type = line.firstRange(of: /[\w.]+Exception:/) else {
             return String(line)
         }
         return String(line[type.lowerBound...])
     }
 
-    /// Python indents the frames of a traceback, and writes the exception after the last of them.
+    /// The exception line of a Python traceback. Python indents the frames of a traceback, and writes the exception
+    /// after the last of them.
     private static func exception(inTraceback text: String) -> String {
         let lines = text.split(whereSeparator: \.isNewline)
         let afterFrames = lines.lastIndex { $0.hasPrefix("  ") }.map { $0 + 1 } ?? 0

@@ -26,7 +26,7 @@ package final class MessageFileReader: @unchecked Sendable {
 
     /// The number of the line that was read last, from 1.
     package private(set) var line = 0
-    /// Identifies this state of this file. It differs for any other file, and after a change.
+    /// A fingerprint of the file (device, inode, size and modification time). It changes when the file is modified.
     package let identity: String
     /// The size of the file when it was opened, and how much of it was read, in bytes.
     package let size: Int
@@ -35,6 +35,7 @@ package final class MessageFileReader: @unchecked Sendable {
     private let descriptor: Int32
     private let decoder = JSONDecoder()
     private var buffer: [UInt8] = []
+    /// The index in `buffer` of the first byte that has not been returned as part of a line.
     private var start = 0
 
     /// Opens the file.
@@ -99,6 +100,7 @@ package final class MessageFileReader: @unchecked Sendable {
         return nil
     }
 
+    /// The next line, and whether it ended with a newline; nil at the end of the file.
     func nextLine() throws(MessageFileError) -> (text: Data, isEnded: Bool)? {
         var searched = 0
         while true {
@@ -150,7 +152,7 @@ package final class MessageFileWriter: @unchecked Sendable {
     package let path: String
     private var descriptor: Int32
     private let encoder = JSONEncoder()
-    /// The size of the whole lines, which are all on the disk.
+    /// The size in bytes of the complete lines in the file, all of which have been synced to disk.
     private var size: off_t = 0
     private var isNew = false
 
@@ -170,10 +172,11 @@ package final class MessageFileWriter: @unchecked Sendable {
         isNew = !existed
         if existed {
             try repair()
-            // Even if this save adds nothing, the next restore must see that the file was continued (`RestoreNotes`).
+            // Update the modification time. Even if this save adds nothing, the next restore must see that the file was
+            // used for another save (`RestoreNotes`).
             guard futimens(descriptor, nil) == 0 else { throw MessageFileError(cannot: "write", path) }
         }
-        // Without this, a loss of power could lose the name of the file.
+        // Sync the directory too. Otherwise a power failure could lose the file's directory entry.
         let folder = open(URL(filePath: path).deletingLastPathComponent().path(percentEncoded: false), O_RDONLY)
         defer { Foundation.close(folder) }
         guard fchmod(descriptor, 0o600) == 0, fsync(folder) == 0 else { throw MessageFileError(cannot: "write", path) }
@@ -195,30 +198,33 @@ package final class MessageFileWriter: @unchecked Sendable {
         descriptor = -1
     }
 
-    /// Checks an existing file, and removes a partial last line. A save that was killed may have left one, and its
-    /// message is still in its queue.
+    /// Checks an existing file, and removes a partial last line. A killed save may have left such a line. Removing it
+    /// is safe, because that message is still in its queue.
     private func repair() throws(MessageFileError) {
         let reader = try MessageFileReader(path: path)
         size = lseek(descriptor, 0, SEEK_END)
+        // Read backwards from the end until the last newline is found.
         var start = size
-        var last = Data()
-        while start > 0, !last.contains(newline) {
-            let count = Int(min(start, off_t(max(4_096, last.count))))
+        var tail = Data()
+        while start > 0, !tail.contains(newline) {
+            let count = Int(min(start, off_t(max(4_096, tail.count))))
             var bytes = [UInt8](repeating: 0, count: count)
             start -= off_t(count)
             guard pread(descriptor, &bytes, count, start) == count else { throw MessageFileError(cannot: "read", path) }
-            last = bytes + last
+            tail = bytes + tail
         }
-        let rest = Data(last.split(separator: newline, omittingEmptySubsequences: false).last ?? Data())
-        let isCut =
-            rest.starts(with: #"{"body"#.utf8.prefix(rest.count))
-            && (try? JSONSerialization.jsonObject(with: rest)) == nil
-        if !isCut || rest.count < size {
+        let unendedLine = Data(tail.split(separator: newline, omittingEmptySubsequences: false).last ?? Data())
+        let isTruncated =
+            unendedLine.starts(with: #"{"body"#.utf8.prefix(unendedLine.count))
+            && (try? JSONSerialization.jsonObject(with: unendedLine)) == nil
+        // Check that the file begins with a saved message, unless the truncated line is all that it contains.
+        if !isTruncated || unendedLine.count < size {
             do { _ = try reader.next() } catch { throw MessageFileError("\(path) has other contents; use a new name") }
         }
-        if rest.isEmpty { return }
-        guard isCut else { return try write(Data([newline])) }
-        size -= off_t(rest.count)
+        if unendedLine.isEmpty { return }
+        // The last line is not a truncated message, so keep it and add the missing newline.
+        guard isTruncated else { return try write(Data([newline])) }
+        size -= off_t(unendedLine.count)
         guard ftruncate(descriptor, size) == 0 else { throw MessageFileError(cannot: "write", path) }
     }
 
@@ -265,11 +271,13 @@ package final class MessageFileWriter: @unchecked Sendable {
         guard opened.st_size == expected else {
             throw MessageFileError("another program changed \(path), so the messages saved so far may be lost")
         }
+        // All is well if the path still refers to the open file. Otherwise, undo the last write.
         if stat(path, &named) == 0, (named.st_dev, named.st_ino) == (opened.st_dev, opened.st_ino) { return }
         _ = ftruncate(descriptor, size)
         guard opened.st_nlink == 0, size > 0 else {
             throw MessageFileError("\(path) was moved or removed during the save")
         }
+        // The file was deleted, but its contents can still be copied through the open descriptor.
         let rescue = path + ".rescued"
         do throws(MessageFileError) { try copy(to: MessageFileWriter(path: rescue, mayExist: false)) } catch {
             throw MessageFileError(
@@ -288,7 +296,8 @@ package final class MessageFileWriter: @unchecked Sendable {
         }
     }
 
-    /// Closes the file, and keeps only the messages at these positions, which count from 0. Without any, the file is removed.
+    /// Closes the file, and keeps only the messages at these positions, which count from 0. If `positions` is empty,
+    /// the file is removed.
     package func close(keeping positions: Set<Int>) throws(MessageFileError) {
         close()
         guard !positions.isEmpty else {
@@ -296,15 +305,15 @@ package final class MessageFileWriter: @unchecked Sendable {
             return
         }
         let reader = try MessageFileReader(path: path)
-        let rest = try MessageFileWriter(path: path + ".new", mayExist: false)
-        defer { unlink(rest.path) }
+        let replacement = try MessageFileWriter(path: path + ".new", mayExist: false)
+        defer { unlink(replacement.path) }
         var batch = Data()
         while let (text, _) = try reader.nextLine() {
             if positions.contains(reader.line - 1) { batch += text + [newline] }
-            if batch.count > Self.copyChunkBytes { try rest.write(exchange(&batch, with: Data())) }
+            if batch.count > Self.copyChunkBytes { try replacement.write(exchange(&batch, with: Data())) }
         }
-        try rest.write(batch)
-        guard rename(rest.path, path) == 0 else { throw MessageFileError(cannot: "write", path) }
+        try replacement.write(batch)
+        guard rename(replacement.path, path) == 0 else { throw MessageFileError(cannot: "write", path) }
     }
 }
 

@@ -6,7 +6,8 @@ package struct MoveOrder: Hashable, Sendable {
     package enum Source: Hashable, Sendable {
         /// The queue ``MoveOrder/from``.
         case queue
-        /// These messages, which were read before. They leave their queue only if the mover is the one that holds them.
+        /// Messages that were read earlier. They are removed from their queue only if the mover itself holds them
+        /// unacknowledged.
         case listed([ReadMessage])
         /// A file of saved messages, which stays as it is.
         case file(RestoreFile)
@@ -28,9 +29,9 @@ package struct MoveOrder: Hashable, Sendable {
 
     /// The queue that the messages are taken from, or were originally in. The target is in the same vhost.
     package var from: QueueID
-    /// Where they are now.
+    /// Where the messages are now.
     package var source: Source
-    /// Where they go.
+    /// Where the messages go.
     package var target: Target
     /// The maximum number of messages to move; ``all`` moves until the queue is empty.
     package var count: Int
@@ -45,11 +46,11 @@ package struct MoveOrder: Hashable, Sendable {
     /// Whether to move messages that were visibly published over another protocol, even if the plan did not warn of
     /// that.
     package var allowsConversion = false
-    /// When the listed messages are held, how many more to take from their queue afterwards, with the same target and
-    /// selection.
+    /// How many unread messages to take from the queue after the listed ones, with the same target and selection. This
+    /// applies only if the listed messages are held.
     package var remainder = 0
 
-    /// For listed messages: whether the user has seen where they go. If not, they are treated like unread ones.
+    /// Whether the user has seen where the listed messages go. If not, they are treated like unread messages.
     package var isReviewed = true
     /// Which half of a ``Conversion`` this is; nil for any other order.
     package var conversionLeg: Conversion.Leg?
@@ -77,14 +78,14 @@ package struct MoveOrder: Hashable, Sendable {
         return order
     }
 
-    /// Sending back moves `x-death` and its siblings into a table with this name. Otherwise a broker would see a
-    /// dead-letter cycle, or an application would find its retries used up.
+    /// The header into which `x-death` and the related headers are moved when a message is sent back to its origin. If
+    /// they stayed in place, a broker would see a dead-letter cycle, or an application would find its retries used up.
     package static let previousDeathsHeader = "x-previous-deaths"
 
     /// In the temporary queue of a conversion, this header holds the exchange that a message was published to.
     package static let originalExchangeHeader = "x-warren-exchange"
 
-    /// No limit: a move takes the messages that are ready when it begins.
+    /// The ``count`` that means "no limit": the move takes all messages that are ready when it begins.
     package static let all = Int(Int32.max)
 
     /// The maximum number of messages that are published but not yet acknowledged in their queue. If the moving process
@@ -116,7 +117,7 @@ package struct MoveOrder: Hashable, Sendable {
         return .look(at: from, count: selection.isEmpty ? min(count, limit) : limit, safetyCopies: safetyCopies)
     }
 
-    /// Whether it only reads messages and puts them back.
+    /// Whether the order only reads messages and puts them back.
     package var isLook: Bool { target == .nowhere && keeps }
 
     /// Whether the messages are in the queue ``from``, as opposed to a file, a stream or a tail.
@@ -161,7 +162,7 @@ package struct RestoreFile: Hashable, Sendable {
 package struct MessagesAtRisk: Hashable, Sendable {
     /// The number of messages. It may be 0 if there is only a ``problem`` to report.
     package var count: Int
-    /// The safety copy that has them; nil if none was kept.
+    /// The path of the safety copy that contains the messages; nil if no copy was kept.
     package var path: String?
     /// Whether some were put back into their queue, and may be gone already. The others wait at the target.
     package var wereReturned: Bool
@@ -191,15 +192,18 @@ package struct MoveTally: Hashable, Sendable {
     package var moved = 0
     /// Messages looked at so far.
     package var seen = 0
-    /// Messages that were looked at and stay.
+    /// How many messages were looked at but not moved, by reason.
     package var staying: [StayReason: Int] = [:]
     /// How many messages were sent back to each queue; empty for any other target, and if some were not confirmed.
     package var destinations: [ExactName: Int] = [:]
-    /// Messages that may be at both places, because a connection ended before the broker had answered or stored that.
+    /// Messages that may be in both places, because a connection ended before the broker had confirmed the copy or
+    /// stored the ack of the original.
     package var unsure = 0
-    /// One entry for each safety copy, and for those without one.
+    /// The messages that the broker could drop: one entry for each safety copy, and entries for messages without a
+    /// copy.
     package var atRisk: [MessagesAtRisk] = []
-    /// Whether a shovel of the broker moves the messages: its count is seconds old.
+    /// Whether ``moved`` is only an estimate. It is if a shovel moves the messages, because the shovel's count is
+    /// seconds old.
     package var isEstimate = false
     /// Messages that were not looked at, because the limit of held messages was reached.
     package var beyondLimit = 0
@@ -212,7 +216,8 @@ package struct MoveTally: Hashable, Sendable {
     package var caveats = MoveCaveats()
     /// The line at which a restore began.
     package var firstLine: Int?
-    /// The line at which a restore must resume; nil at the end of its file, and at a line that ``problem`` names.
+    /// The line at which a restore must resume; nil if it reached the end of the file, or stopped at a line that
+    /// ``problem`` already names.
     package var nextLine: Int?
     /// Why the move waits; nil while it does not.
     package var waitsFor: String?

@@ -7,7 +7,7 @@ package protocol MessageReading: Sendable {
     func begin(_ order: ReadOrder, at endpoint: any Inspecting) async throws(EndpointError) -> any MessageSource
 }
 
-/// A reading that has begun. It must be closed.
+/// A read operation in progress: a tail, or the reading of a stream, a queue or a file. It must be closed.
 package protocol MessageSource: Sendable {
     /// Returns the messages that have arrived, oldest first, without waiting. The broker sends more only as these are
     /// taken.
@@ -17,7 +17,8 @@ package protocol MessageSource: Sendable {
     /// The state of a tail; nil for any other reading.
     var tail: TailStatus? { get }
 
-    /// What is held of a queue; nil for a tail and a stream. A source that holds messages is the ``MessageMoving`` for them.
+    /// The state of the messages that are held from a queue; nil for a tail and a stream. A source that holds messages
+    /// also conforms to ``MessageMoving``, which is how they are moved.
     var hold: HoldStatus? { get }
 
     /// How far a file was searched; nil for any other reading.
@@ -44,7 +45,8 @@ package enum ReadOrder: Hashable, Sendable {
     /// The first messages of a queue, up to this count. They are held until the reading ends.
     /// See ``MoveOrder/safetyCopies``.
     case queue(QueueID, count: Int, safetyCopies: String? = nil)
-    /// The messages of a file that pass a filter, in their order. The queue is the one that the first was saved from.
+    /// The messages of a file that pass a filter, in their order. `from` is the queue that the file's first message was
+    /// saved from.
     case file(String, from: QueueID, only: MessageSelection)
 
     /// The exchange, the stream or the queue.
@@ -106,9 +108,9 @@ package struct TailOrder: Hashable, Sendable {
 
 /// What a running tail gets, and what it misses.
 package struct TailStatus: Hashable, Sendable {
-    /// Its bindings at present.
+    /// The tail's current bindings.
     package var plan: TailPlan
-    /// Messages that wait in its queue.
+    /// The number of messages that wait in the tail's queue.
     package var waiting = 0
     /// The broker has dropped at least this many copies. The figure comes from statistics, so it is seconds behind.
     package var skipped = 0
@@ -130,7 +132,8 @@ package struct HoldStatus: Hashable, Sendable {
 
     /// Messages that are held now.
     package var held = 0
-    /// Messages that were ready in the queue when it was last asked, and those that are held but did not fit into ``maxBytes``.
+    /// The messages that are not shown yet: those that were ready at the last check of the queue, plus those that are
+    /// held but did not fit into ``maxBytes``.
     package var waiting = 0
     /// Whether more are being read.
     package var isReading = true

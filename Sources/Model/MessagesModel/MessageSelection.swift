@@ -7,9 +7,9 @@ import WarrenAMQP
 /// ```
 package struct MessageSelection: Hashable, Sendable {
     private enum Condition: Hashable, Sendable {
-        /// ``ReadMessage/value(named:)`` is this text.
+        /// A name and a text: ``ReadMessage/value(named:)`` must return that text for the name.
         case value(String, String)
-        /// An age in seconds, counted from ``ReadMessage/since``. A message without a time meets neither.
+        /// An age in seconds, counted from ``ReadMessage/since``. A message without a time matches neither condition.
         case olderThan(Int), youngerThan(Int)
         /// The routing key, a text header or the body contains these bytes. The case of ASCII letters is ignored.
         case text([UInt8])
@@ -22,8 +22,8 @@ package struct MessageSelection: Hashable, Sendable {
         package let text: String
     }
 
-    /// The reasons for which brokers dead-letter messages (RabbitMQ, "Dead Letter Exchanges"), and that of a message
-    /// which a framework has moved to an error queue.
+    /// The valid values of `reason=`: the reasons for which brokers dead-letter messages (RabbitMQ, "Dead Letter
+    /// Exchanges"), plus one for messages that a framework has moved to an error queue.
     package static let reasons = ["rejected", "expired", "maxlen", "delivery_limit", MessageFailure.frameworkReason]
 
     /// The conditions in brief, for a form and for the command line.

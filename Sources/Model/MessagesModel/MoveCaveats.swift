@@ -4,14 +4,15 @@ import WarrenTopology
 
 /// What the user must know about messages that have arrived at their target.
 package struct MoveCaveats: Hashable, Sendable {
-    /// How many were published with each kind of change; see ``Placement``.
+    /// How many messages were published with each kind of change; see ``Placement``.
     private var withoutPermission = 0
     private var withoutRetryRoute = 0
     private var withNewKey = 0
     private var withNewDeadLetterRoute = 0
-    /// The target queues that drop messages when they are full, and that other clients used meanwhile.
+    /// The target queues that drop messages when they are full, and that other clients used during the move.
     package var sharedTargets: Set<ExactName> = []
-    /// See ``MovePlan/lateSubscribers(of:at:)``; nil if that could not be read.
+    /// The queues that were bound during the move and may have received copies; nil if the bindings could not be read.
+    /// See ``MovePlan/lateSubscribers(of:at:)``.
     package var lateSubscribers: Set<ExactName>? = []
 
     package init() {}
@@ -20,7 +21,8 @@ package struct MoveCaveats: Hashable, Sendable {
     package mutating func count(_ placement: Placement, of order: MoveOrder) {
         if placement.lacksPermission { withoutPermission += 1 }
         if placement.losesRetryRoute { withoutRetryRoute += 1 }
-        // Any other order announces these changes beforehand, but a conversion promises unchanged messages.
+        // Count the remaining changes only for a conversion, which promises unchanged messages. Any other order
+        // announces them beforehand.
         guard order.conversionLeg != nil else { return }
         if placement.change == .key { withNewKey += 1 }
         if placement.deadLetters != .none { withNewDeadLetterRoute += 1 }

@@ -10,7 +10,7 @@ package struct MoveNotice: Hashable, Sendable {
     package private(set) var warnings: [String] = []
     /// Those of the warnings that are about the target.
     package private(set) var targetWarnings: [String] = []
-    /// What happens in any case.
+    /// The side effects that occur even if nothing goes wrong.
     package private(set) var details: [String] = []
     /// Whether the broker may drop messages of which no copy is kept.
     package private(set) var risksLoss = false
@@ -65,10 +65,11 @@ package struct MoveNotice: Hashable, Sendable {
     // MARK: The source
 
     private mutating func describe(_ source: QueueBehaviour, _ order: MoveOrder) {
-        let since = order.holdsMessages ? 0 : nil
-        let losses = source.losses(returning: QueueBehaviour.Message(), heldSince: since)
+        // Only whether messages are held matters for the notice, so 0 stands in for the time of their delivery.
+        let heldSince = order.holdsMessages ? 0 : nil
+        let losses = source.losses(returning: QueueBehaviour.Message(), heldSince: heldSince)
         foreseesCopy = !losses.isEmpty
-        for hazard in source.hazards(heldSince: since) {
+        for hazard in source.hazards(heldSince: heldSince) {
             let fate =
                 if !losses.contains(hazard) {
                     "dead-lettered"
@@ -97,8 +98,8 @@ package struct MoveNotice: Hashable, Sendable {
     private mutating func warn(of losses: some Sequence<(queue: String, hazard: Hazard)>, _ order: MoveOrder) {
         var found: [(hazard: Hazard, queues: Set<ExactName>)] = []
         for (queue, hazard) in losses {
-            if let known = found.firstIndex(where: { $0.hazard == hazard }) {
-                found[known].queues.insert(queue.exact)
+            if let index = found.firstIndex(where: { $0.hazard == hazard }) {
+                found[index].queues.insert(queue.exact)
             } else {
                 found.append((hazard, [queue.exact]))
             }
@@ -213,7 +214,8 @@ package struct MoveNotice: Hashable, Sendable {
         )
     }
 
-    /// What the topology says about the origins of messages that have not been read.
+    /// Adds the origins that the topology suggests for messages that have not been read, with warnings about those
+    /// queues.
     private mutating func describeOrigins(_ plan: MovePlan) {
         guard let topology = plan.target else { return }
         let order = plan.order
@@ -231,7 +233,7 @@ package struct MoveNotice: Hashable, Sendable {
         }
     }
 
-    /// "7 to billing", the largest count first.
+    /// Formats each count like "7 to billing", the largest count first.
     package static func destinations(_ counts: [ExactName: Int]) -> [String] {
         counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map {
             "\($0.value.grouped) to \($0.key.wrappedValue)"
@@ -262,7 +264,7 @@ extension StayReason {
 }
 
 extension Hazard {
-    /// `fate` is what becomes of the message, such as "dropped".
+    /// The warning about this hazard for held messages. `fate` is what happens to such a message, such as "dropped".
     fileprivate func sentence(whenHeldBy queue: String, fate: String) -> String {
         switch self {
         case .deliveryLimit(let limit, let counting):

@@ -13,17 +13,19 @@ package struct MovePlan: Sendable {
     private(set) var target: VhostTopology?
     /// Whether the target is in another virtual host or on another broker.
     package private(set) var isAway = false
-    /// The other protocols that the source's clients use, or that listed messages show.
+    /// The protocols other than AMQP 0-9-1 that the source's clients use, or that listed messages were published with.
     private(set) var protocols: Set<OtherProtocol> = []
-    /// Whether the source keeps a message that is returned after its first delivery, because the move failed.
+    /// Whether a message that is delivered for the first time stays in the source if the move fails and requeues it.
     private var survivesFirstReturn = true
     /// The warnings about the file of a restore.
     private(set) var restoreWarnings: [String] = []
-    /// Whether one of the first messages of that file can keep neither its routing key nor its dead-letter route.
+    /// Whether one of the first messages of the restored file can keep neither its routing key nor its dead-letter
+    /// route.
     private(set) var restoresWithoutDeadLetterRoute = false
-    /// Whether one of those first messages cannot keep the route of its retries.
+    /// Whether one of the first messages of the restored file can no longer be retried by its exchange and key.
     private(set) var restoresWithoutRetryRoute = false
-    /// Whether a message that the target could drop must stay, because there is neither a copy nor a warning.
+    /// Whether messages that the target could drop are left in the source. This is the case if no safety copy is kept
+    /// and the user was not warned.
     private(set) var avoidsRisks = false
 
     /// How many messages of a file are checked before it is restored.
@@ -63,6 +65,7 @@ package struct MovePlan: Sendable {
             }
             return
         }
+        // If the target is in the same vhost, its topology is also the source's and need not be read again.
         let known = isAway ? nil : target
         (source, protocols) = try await concurrently { () throws(EndpointError) -> QueueBehaviour? in
             guard order.takesFromQueue else { return nil }
@@ -94,7 +97,8 @@ package struct MovePlan: Sendable {
         guard case .queue(let name) = order.target else { return }
         if let problem = name.amqpProblem { throw .notBegun("", reason: problem) }
         guard let queue = targetQueue?.queue else { throw .notFound("queue '\(name)' in vhost '\(target.vhost)'") }
-        // The originals are gone after the move.
+        // Refuse a stream as the target: the headers that it drops would be lost, because the move removes the
+        // originals.
         if queue.type == .stream {
             throw .notBegun("", reason: "\(name) is a stream and drops headers that are lists or tables")
         }
@@ -109,7 +113,8 @@ package struct MovePlan: Sendable {
     /// the order.
     package var isHarmedByReturn: Bool { source?.hazards(heldSince: nil).isEmpty == false }
 
-    /// The permission that is checked before the first message is read; nil if each message can wait for its own check.
+    /// The permission to check before the first message is read; nil if it is enough to check each message's permission
+    /// after reading it.
     package var requiredPermission: WritePermission? {
         switch order.target {
         case .exchange(let name):
@@ -147,7 +152,7 @@ package struct MovePlan: Sendable {
         }
     }
 
-    /// The limit of a queue at the target, as far as the order can exceed it.
+    /// The limits of a target queue that this order could exceed; nil if there are none.
     package func capacity(of queue: QueueBehaviour) -> QueueBehaviour.Capacity? {
         guard var capacity = queue.capacity else { return nil }
         // A message that comes back to its own queue takes the place of its original.
@@ -158,7 +163,7 @@ package struct MovePlan: Sendable {
         return capacity.maxLength != nil || capacity.maxBytes != nil || capacity.dropsAtOnce ? capacity : nil
     }
 
-    /// Why a shovel of the broker must not carry out this order; nil if it may.
+    /// Why this order must not be carried out with a shovel; nil if a shovel is safe.
     package var obstacleToShovel: String? {
         if source?.isAutoDelete == true { return "a shovel would delete the auto-delete queue \(order.from.name)" }
         guard let queue = targetQueue else { return nil }
@@ -184,8 +189,8 @@ package struct MovePlan: Sendable {
         return targetQueue?.hasHazardsWhenAdded == true
     }
 
-    /// Unless ``readsAllProperties`` is true, a message is decoded only if it has `expiration` or `CC`, or one of these
-    /// texts in its properties.
+    /// The texts that mark a message whose properties must be decoded. Unless ``readsAllProperties`` is true, a message
+    /// is decoded only if its properties contain one of these texts, `expiration` or `CC`.
     package var notableTexts: [String] {
         OtherProtocol.markers.map(\.text) + ["CC-moved", MoveOrder.originalExchangeHeader]
             + (source?.deliveryLimit == nil ? [] : ["x-delivery-count", "x-acquired-count"])
@@ -208,8 +213,8 @@ package struct MovePlan: Sendable {
     func losses(of message: ReadMessage, at placement: Placement) -> [Hazard] {
         guard placement.mayLose || message.properties.expiration != nil else { return [] }
         var facts = message.facts
-        // Its own TTL would have expired it in the source too, and sooner. That is a new loss only if the source keeps
-        // its dead letter.
+        // Ignore the message's own TTL, which would have expired it in the source too, and sooner. That TTL is a new
+        // risk only if the source would have dead-lettered the message to a queue that keeps it.
         if facts.ttl != nil, source?.keepsDeadLetter(of: facts) != true { facts.ttl = nil }
         facts.keys = placement.keys
         if order.target == .origin { facts.deadLetteredBy = [] }
@@ -219,7 +224,8 @@ package struct MovePlan: Sendable {
 }
 
 extension ReadMessage {
-    /// Its routing key and the keys in its `CC` header, which an earlier move or save has renamed.
+    /// The routing key and the keys in the `CC` header. An earlier move or save may have renamed that header to
+    /// `CC-moved`.
     var keys: [RoutingKey] {
         guard case .array(let more)? = properties.headers?["CC"] ?? properties.headers?["CC-moved"] else {
             return [key]
@@ -237,7 +243,7 @@ extension ReadMessage {
         let deaths = deaths
         (facts.deliveryCount, facts.acquiredCount) = counts
         facts.ttl = properties.expiration.flatMap(Int.init).map { max(0, $0) }
-        // A time in the future comes from a wrong clock, or is not the time of publishing.
+        // Ignore times in the future: they come from a wrong clock, or are not the time of publishing.
         let times = [properties.timestamp.flatMap { FieldValue.timestamp($0).seconds }, deaths.first?.time]
         facts.arrivedAfter = times.compactMap { $0 }.filter { $0 <= receivedAt / 1_000 + 1 }.max()
         facts.deadLetteredBy = deaths.prefix { $0.reason != "rejected" }.compactMap(\.queue?.exact)

@@ -9,7 +9,7 @@ package enum StayReason: CaseIterable, Sendable {
     case foreignUser
     /// No queue takes it at the target.
     case unroutable
-    /// It names no origin, or not exactly one other queue that exists.
+    /// Its headers name no origin, or do not identify exactly one other queue that exists.
     case noOrigin
     /// It cannot keep its routing key, and with the new key its dead letter would be dropped.
     case deadLetterRoute
@@ -25,7 +25,7 @@ package enum StayReason: CaseIterable, Sendable {
 
 /// How one message is published, and where it arrives.
 package struct Placement: Sendable {
-    /// What its consumer or its dead-letter exchange will see differently.
+    /// How the message's address changes, as seen by its consumer or its dead-letter exchange.
     package enum Change: Sendable {
         case none
         /// It arrives through the default exchange, with its own routing key.
@@ -34,29 +34,29 @@ package struct Placement: Sendable {
         case key
     }
 
-    /// Empty for the default exchange.
+    /// The exchange to publish to; empty for the default exchange.
     package let exchange: String
     /// The bytes of its routing key, which need not be UTF-8.
     package let key: RoutingKey
-    /// The keys for the header `BCC` (RabbitMQ, "Sender-selected Distribution"): those that it had in `CC`, and perhaps
-    /// the name of its queue.
+    /// The keys for the `BCC` header (RabbitMQ, "Sender-selected Distribution"): those that the message had in `CC`,
+    /// and perhaps the name of its target queue.
     package var blindCopies: [RoutingKey] = []
-    /// The user is told of anything but `none`.
+    /// How the message's address changes. Any change is reported to the user.
     package var change = Change.none
-    /// Where its dead letter would go, compared with its old keys.
+    /// How the new keys change where the message goes if it is dead-lettered.
     var deadLetters = VhostTopology.DeadLetterChange.none
     /// The permission that publishing requires; nil for a file, and where checking it could have a side effect.
     package var permission: WritePermission?
-    /// Whether it would have kept its exchange, had the user been allowed to write to that.
+    /// Whether the message would have kept its exchange if the user had write permission for that exchange.
     package var lacksPermission = false
-    /// Whether its exchange and key led to its queue, and no longer do. Consumers such as Celery retry a message by
-    /// publishing it with these.
+    /// Whether the message's exchange and key used to lead to its queue, but the new ones do not. This matters because
+    /// consumers such as Celery retry a message by republishing it with its exchange and key.
     package var losesRetryRoute = false
-    /// The queues that it may reach, without those of tails; none for a file.
+    /// The queues that the message may reach, except the temporary queues of tails; empty for a file.
     package private(set) var queues: [QueueBehaviour] = []
-    /// Those of them that can be full.
+    /// The ``queues`` that have a limit, each with that limit.
     package private(set) var limits: [(queue: QueueInfo, capacity: QueueBehaviour.Capacity)] = []
-    /// Whether any of those queues may lose a message. If not, the properties of a message need not be decoded.
+    /// Whether any of the ``queues`` may lose a message. If not, the properties of a message need not be decoded.
     package private(set) var mayLose = false
 
     var keys: [RoutingKey] { [key] + blindCopies }
@@ -86,7 +86,7 @@ package struct MoveRouter: Sendable {
         case stays(StayReason)
     }
 
-    /// All that a decision depends on.
+    /// The parts of a message that determine its route. This is the key of the cache of decisions.
     private struct Address: Hashable {
         var origins: [MessageFailure.Origin] = []
         /// Nil if it is not known.
@@ -127,7 +127,7 @@ package struct MoveRouter: Sendable {
     package mutating func decide(_ message: ReadMessage) -> Decision {
         let decision = route(message)
         guard plan.avoidsRisks, case .goes(let placement) = decision else { return decision }
-        // A risk at the target is better than losing the message by returning it to the source.
+        // If requeueing could drop the message, move it anyway: the risk at the target is the smaller one.
         guard plan.losses(returning: message, isHeld: false).isEmpty else { return decision }
         return plan.losses(adding: message, at: placement).isEmpty ? decision : .stays(.unannouncedRisk)
     }
@@ -164,18 +164,21 @@ package struct MoveRouter: Sendable {
         return decision
     }
 
-    /// The queue of a tail drops its copies, so it does not count as a destination.
+    /// Whether a queue is the temporary queue of a tail. Such a queue discards its messages, so it does not count as a
+    /// destination.
     private func isTail(_ queue: ExactName) -> Bool { queue.wrappedValue.hasPrefix(TailOrder.queuePrefix) }
 
     private func place(_ key: RoutingKey, into exchange: String, _ topology: VhostTopology) -> Decision {
         let route = topology.route(from: exchange, keys: [key])
-        // The broker returns a message that reaches no queue, but not one that reaches only a tail.
+        // The broker returns a message that reaches no queue, but one that reaches only a tail would be lost silently.
+        // So if a tail may get the message, another queue must be certain to get it too.
         let reachesTail = route.queues.contains(where: isTail)
         let mayReachQueue = !route.queues.isEmpty || !route.isComplete
         let isRoutable = reachesTail ? !route.certainQueues.allSatisfy(isTail) : mayReachQueue
         guard isRoutable else { return .stays(.unroutable) }
         var placement = Placement(exchange: exchange, key: key)
-        // A plugin's exchange may store a message even if the permission check only routes it.
+        // Skip the permission check if a plugin's exchange is on the route, because that exchange might store the test
+        // message that the check publishes.
         if !route.passesPlugin { placement.permission = permission(for: placement, topology) }
         guard isPermitted(placement) else { return .stays(.notPermitted) }
         placement.reach(route.queues.filter { !isTail($0) }.compactMap(topology.behaviour(of:)), plan)
@@ -191,14 +194,15 @@ package struct MoveRouter: Sendable {
         if isReaddressed, !plan.order.allowsReaddressing { return .stays(.readdressing) }
         let decision = place(address.keys[0], into: ConversionNames(plan.order.from).temporary.name, topology)
         guard case .goes(var placement) = decision else { return decision }
-        // The permission for the temporary exchange was checked before the move began.
+        // Check the permission for the way back. The one for the temporary exchange was checked before the move began.
         placement.permission = wayBack.permission
-        // These route its dead letter if its own TTL ends in the temporary queue.
+        // Keep the `CC` keys, because they route the message's dead letter if its own TTL expires in the temporary
+        // queue.
         placement.blindCopies = Array(address.keys.dropFirst())
         return .goes(placement)
     }
 
-    /// The one queue that all origins of a message name.
+    /// The queue to send a message back to; nil unless all of its recorded origins name the same usable queue.
     private func origin(of address: Address, _ topology: VhostTopology) -> QueueBehaviour? {
         let names = Set(
             address.origins.map { origin -> ExactName? in
@@ -223,7 +227,7 @@ package struct MoveRouter: Sendable {
         let route = topology.route(from: exchange.wrappedValue, keys: keys)
         var queues = route.queues.filter { !isTail($0) }
         if plan.order.conversionLeg == .out {
-            // The bindings of the temporary queue will be the queue's own again.
+            // Count the temporary queue as the converted queue, which gets these bindings back after the conversion.
             let names = ConversionNames(plan.order.from)
             queues = queues.map { $0 == names.temporary.name.exact ? names.queue.name.exact : $0 }.uniqued()
         }
@@ -233,9 +237,9 @@ package struct MoveRouter: Sendable {
     /// The ways to publish a message so that it reaches one queue and no other, the best first.
     private func ways(for address: Address, to name: ExactName, _ topology: VhostTopology) -> [Placement] {
         func namesNoQueue(_ key: RoutingKey) -> Bool { topology.route(from: "", keys: [key]).queues.isEmpty }
-        let byName = Array(name.wrappedValue.utf8)
+        let queueNameKey = Array(name.wrappedValue.utf8)
         let key = address.keys.first
-        let more = Array(address.keys.dropFirst())
+        let ccKeys = Array(address.keys.dropFirst())
         let hadDefaultExchange = (address.exchange ?? "") == ""
         let viaDefault: Placement.Change = hadDefaultExchange ? .none : .exchange
         var ways: [Placement] = []
@@ -243,17 +247,18 @@ package struct MoveRouter: Sendable {
             onlyQueue(reachedBy: address.exchange, address.keys, topology) == name,
             topology.exchange(exchange)?.internal != true, exchange.amqpProblem == nil
         {
-            ways.append(Placement(exchange: exchange, key: key, blindCopies: more))
+            ways.append(Placement(exchange: exchange, key: key, blindCopies: ccKeys))
         }
         if let key, namesNoQueue(key) {
             ways.append(
-                Placement(exchange: "", key: key, blindCopies: more.filter(namesNoQueue) + [byName], change: viaDefault)
-            )
+                Placement(
+                    exchange: "", key: key, blindCopies: ccKeys.filter(namesNoQueue) + [queueNameKey],
+                    change: viaDefault))
         }
         ways.append(
             Placement(
-                exchange: "", key: byName, blindCopies: address.keys.filter(namesNoQueue).filter { $0 != key },
-                change: key == byName ? viaDefault : .key))
+                exchange: "", key: queueNameKey, blindCopies: address.keys.filter(namesNoQueue).filter { $0 != key },
+                change: key == queueNameKey ? viaDefault : .key))
         return ways.map { way in
             var way = way
             way.permission = permission(for: way, topology)
@@ -283,7 +288,8 @@ package struct MoveRouter: Sendable {
     private func mayLoseDeadLetterRoute(_ address: Address) -> Bool {
         let order = plan.order
         if plan.restoresWithoutDeadLetterRoute || order.conversionLeg == .back { return true }
-        // The message is listed, and its framework has not recorded its key.
+        // A message whose framework did not record its key cannot keep it. The user saw the warning if they reviewed
+        // the listed messages.
         return address.keys.isEmpty && !order.listed.isEmpty && order.isReviewed
     }
 }

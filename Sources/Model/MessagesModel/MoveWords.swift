@@ -21,7 +21,7 @@ extension MoveOrder {
         return target == .nowhere ? ("drop from", "dropping from") : ("save from", "saving")
     }
 
-    /// What it does, as a sentence.
+    /// What the order does, as a sentence.
     package var summary: String {
         if case .file(let file) = source {
             return "The messages of \(file.path) are published to the end of the queue. The file stays."
@@ -47,7 +47,8 @@ extension MoveOrder {
 }
 
 extension MoveTally {
-    /// With more destinations, only their number is given. A long list would push the warnings off the screen.
+    /// How many destinations the result lists by name. If there are more, only their number is given, because a long
+    /// list would push the warnings off the screen.
     private static let maxListedDestinations = 3
 
     /// The result of the move, as the end of a sentence.

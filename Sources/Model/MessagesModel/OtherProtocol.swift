@@ -25,7 +25,8 @@ package enum OtherProtocol: CaseIterable, Sendable {
         return "A message that was published over \(name) loses \(fields)."
     }
 
-    /// The warnings before the messages of many queues are saved, with one set of requests for each virtual host.
+    /// The warnings to show before the messages of these queues are saved. The broker is queried once for each virtual
+    /// host, not for each queue.
     package static func warnings(saving queues: [QueueID], at endpoint: any Inspecting) async throws(EndpointError)
         -> [String]
     {
@@ -43,7 +44,8 @@ package enum OtherProtocol: CaseIterable, Sendable {
         ("x-reply-to-topic", .mqtt),
     ]
 
-    /// The protocol that a message shows it was published with. Most converted messages show none.
+    /// Detects the protocol that a message was published with from its ``markers``. Most converted messages have no
+    /// marker, and give nil.
     init?(of message: ReadMessage) {
         let names = (message.properties.headers?.pairs.map(\.name) ?? []) + [message.properties.type ?? ""]
         guard let marker = Self.markers.first(where: { marker in names.contains { $0.hasPrefix(marker.text) } }) else {
@@ -56,7 +58,7 @@ package enum OtherProtocol: CaseIterable, Sendable {
     /// feed the source.
     private static let maxAskedConnections = 20
 
-    /// The protocols of the clients that use these queues or exchanges, or any that leads to them.
+    /// The protocols of the clients that use these queues or exchanges, or any queue or exchange upstream of them.
     static func ofClients(
         feeding sources: [String], in vhost: String, areQueues: Bool, at endpoint: any Inspecting,
         known: VhostTopology? = nil
@@ -98,7 +100,8 @@ package enum OtherProtocol: CaseIterable, Sendable {
         guard let inspecting = endpoint as? any SessionInspecting, try await endpoint.capabilities().listsSessions,
             connections.count <= maxAskedConnections
         else { return !connections.isEmpty }
-        // RabbitMQ, "AMQP 1.0": addresses. Any other address, or none, may lead anywhere.
+        // Addresses are /queues/NAME or /exchanges/NAME (RabbitMQ, "AMQP 1.0"). A link with any other address, or with
+        // none, may lead anywhere.
         func leadsHere(_ link: SessionInfo.Link) -> Bool {
             if let queue = link.queue { return upstream.queues.contains(queue.exact) }
             let parts = (link.address ?? "").split(separator: "/", omittingEmptySubsequences: false)
@@ -112,7 +115,7 @@ package enum OtherProtocol: CaseIterable, Sendable {
                 let sessions = try await inspecting.sessions(connection: connection.name)
                 if sessions.contains(where: { ($0.incoming + $0.outgoing).contains(where: leadsHere) }) { return true }
             } catch .notFound {
-                // It has closed since it was listed.
+                // The connection has closed since it was listed.
             } catch let error where error.isRefusal {
                 return true
             }

@@ -12,7 +12,7 @@ package struct WritePermission: Hashable, Sendable {
         self.key = key
     }
 
-    /// Through the default exchange, any message can reach any queue.
+    /// The permission for the default exchange, through which any message can reach any queue.
     package static let defaultExchange = WritePermission(exchange: "")
 
     /// The error text for a user who lacks this permission.
@@ -30,8 +30,8 @@ package protocol PermissionChecking: MessageMoving {
 }
 
 extension PermissionChecking {
-    /// Why messages should not even be read for sending back: they could not be published, and returning them would
-    /// harm them. Nil if there is no such reason.
+    /// Why the messages of a plan to send them back should not even be read: they could not be published, and
+    /// requeueing them could drop them. Nil if there is no such reason.
     /// - Throws: If the broker cannot be asked.
     package func obstacle(to plan: MovePlan, at endpoint: any Inspecting) async throws(EndpointError) -> String? {
         guard plan.isHarmedByReturn else { return nil }
@@ -40,12 +40,14 @@ extension PermissionChecking {
         ).first {
             return missing.refusal
         }
-        // With several origins, only the messages could tell which of them needs room.
+        // Check for room only if there is one possible origin, with a length limit and no consumers. With several
+        // origins, only the messages could tell which queue needs room.
         guard plan.expectedOrigins.count == 1, let origin = plan.expectedOrigins.first,
             let limit = origin.capacity?.maxLength,
             try await endpoint.listedQueue(origin.queue.id, withStatistics: true).consumers ?? 0 == 0
         else { return nil }
         let backlog = try await endpoint.listedQueue(origin.queue.id, withStatistics: false).messages ?? 0
+        // How many more messages fit into the origin.
         let room = max(0, limit - max(0, backlog))
         var count = plan.order.count
         if count == MoveOrder.all {

@@ -16,9 +16,9 @@ package struct ReadMessage: Hashable, Sendable {
     package struct Death: Hashable, Sendable {
         /// One of ``MessageSelection/reasons``.
         package var reason: String?
-        /// The queue that it was dead-lettered from.
+        /// The queue that the message was dead-lettered from.
         package var queue: String?
-        /// The exchange through which it had come there.
+        /// The exchange through which the message had reached that queue.
         package var exchange: String?
         /// The routing key that it had then, followed by the keys in its `CC` header.
         package var keys: [RoutingKey]
@@ -90,7 +90,8 @@ package struct ReadMessage: Hashable, Sendable {
     /// Its routing key as text; bytes that are not UTF-8 are replaced.
     package var routingKey: String { String(decoding: key, as: UTF8.self) }
 
-    /// The exchange that it had before a conversion parked it; for any other message, ``exchange``.
+    /// The exchange that the message had before a conversion moved it to a temporary queue; for any other message,
+    /// ``exchange``.
     package var originalExchange: String {
         guard exchange.isOfConversion else { return exchange }
         return properties.headers?[MoveOrder.originalExchangeHeader]?.text ?? exchange
@@ -130,8 +131,8 @@ package struct ReadMessage: Hashable, Sendable {
     /// The names that ``value(named:)`` knows besides properties and headers.
     package static let ownNames = ["reason", "origin", "key", "exchange"]
 
-    /// The value of one of the ``ownNames``, a property or a header, as text; nil if it has none. `header.key` is the header
-    /// `key`.
+    /// The value of one of the ``ownNames``, a property or a header, as text; nil if the message has none. The prefix
+    /// `header.` selects a header whose name is also one of the ``ownNames``, as in `header.key`.
     package func value(named name: String) -> String? {
         switch name {
         case "key": return routingKey

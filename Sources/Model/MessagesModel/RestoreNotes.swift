@@ -3,7 +3,7 @@ import WarrenAMQP
 import WarrenBasics
 package import WarrenManagementModel
 
-/// The small files in which restores leave notes about a file of messages.
+/// The small files that record which lines of a message file have been restored, and where to.
 ///
 /// If more messages are saved to a file after a restore, the next restore to the same queue publishes only the lines
 /// that the queue has not received yet. A file that was edited cannot be matched line by line, so it only causes a
@@ -15,17 +15,17 @@ package struct RestoreNotes: Sendable {
         let firstIdentity: String
         let identity: String
         let checksum: MessageFileReader.Checksum
-        /// Where and when.
+        /// The target and the time of the restore, as text for a warning.
         let summary: String
     }
 
-    /// The file that holds the number of the first unconfirmed line, at which the same restore resumes. It is specific
-    /// to one state of the file of messages, one target and one selection.
+    /// The path of the note that holds the number of the first unconfirmed line, at which the same restore resumes.
+    /// Each combination of file version, target and selection has its own note.
     package let progressPath: String
     private let historyPath: String
     private let linesPath: String
     private let history: History?
-    /// Whether the lines that the history knows have changed.
+    /// Whether the part of the file that existed at the latest restore has changed since.
     private var isEdited = false
     private let firstIdentity: String
     private let reader: MessageFileReader
@@ -38,10 +38,11 @@ package struct RestoreNotes: Sendable {
     {
         func path(_ subject: String...) -> String { file.notes + "/" + subject.joined(separator: "\n").stableHash }
         self.reader = reader
-        // The time of its first save identifies a file even after an editor has replaced it.
+        // Identify the file by the save time and the queue of its first message, which stay the same even if an editor
+        // replaces the file.
         let first = try? MessageFileReader(path: file.path).next()
-        let save = both(first?.savedAt, first?.queue.name).map { "\($0) \($1)" }
-        historyPath = path(save ?? URL(filePath: file.path).absoluteURL.standardized.path) + ".restored"
+        let firstSave = both(first?.savedAt, first?.queue.name).map { "\($0) \($1)" }
+        historyPath = path(firstSave ?? URL(filePath: file.path).absoluteURL.standardized.path) + ".restored"
         history = Self.read(historyPath)
         if let history, history.identity != reader.identity {
             isEdited = try reader.checksum(upTo: history.checksum.bytes) != history.checksum
@@ -60,7 +61,8 @@ package struct RestoreNotes: Sendable {
     /// The lines that were restored to this target, with any selection.
     package var restoredLines: IndexSet { IndexSet(lineRanges: Self.read(linesPath) ?? "") }
 
-    /// The lines that a restore leaves out, unless the user names its first line.
+    /// The lines that a restore skips, unless the user gives a first line: those already restored to this target, if
+    /// the file has been appended to since its first restore.
     package var skippedLines: IndexSet { firstIdentity == reader.identity ? [] : restoredLines }
 
     /// Notes that this restore is about to publish messages.
@@ -133,7 +135,8 @@ extension String {
 }
 
 extension QueueID {
-    /// A name for a file with messages of this queue, and of no other: "orders.dlq-20261228T091500Z".
+    /// A file name for messages of this queue, such as "orders.dlq-20261228T091500Z". A hash is added if another queue
+    /// could get the same name.
     package func fileName(at time: Date) -> String {
         let isUnambiguous = vhost == "/" && name.asFileName.exact == name.exact
         let mark = isUnambiguous ? "" : "-" + "\(vhost)\n\(name)".stableHash.suffix(6)
@@ -143,8 +146,8 @@ extension QueueID {
 }
 
 extension RestoreFile {
-    /// The first messages that a restore would publish. They end at an unreadable line, which the restore itself
-    /// reports.
+    /// The first messages that a restore would publish. Reading stops silently at an unreadable line, because the
+    /// restore itself reports that error.
     func firstMessages(_ count: Int) -> [ReadMessage] {
         guard let reader = try? MessageFileReader(path: path), (try? reader.skip(to: firstLine ?? 1)) != nil else {
             return []

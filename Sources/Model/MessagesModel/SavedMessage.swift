@@ -24,10 +24,10 @@ package struct SavedMessage: Hashable, Sendable {
     package var properties: [UInt8]
     /// The whole body.
     package var body: [UInt8]
-    /// Whether it was saved in case the broker dropped it, so that the broker may still have it.
+    /// Whether the message was saved only as a precaution against being dropped. If so, the broker may still have it.
     package var isSafetyCopy = false
-    /// When its save began, in milliseconds since 1970. This distinguishes a file from an earlier one with the same
-    /// messages.
+    /// When the save that wrote this message began, in milliseconds since 1970. This distinguishes a file from an
+    /// earlier one with the same messages.
     package var savedAt: Int?
 
     package init(queue: QueueID, exchange: String, key: RoutingKey, properties: [UInt8], body: [UInt8]) {
@@ -61,7 +61,8 @@ package struct SavedMessage: Hashable, Sendable {
             if BasicProperties.texts.contains(where: { properties[keyPath: $0.path]?.utf8.count ?? 0 > 255 }) {
                 throw Flaw("a property exceeds 255 bytes")
             }
-            // The broker decides how large the headers may be in total.
+            // Validate only headers below the size limit. Larger ones are left to the broker, which decides how large
+            // they may be.
             if wire.count < FieldTable.byteLimit, let flaw = properties.headers?.flaw {
                 throw Flaw("its headers cannot be sent: \(flaw)")
             }
@@ -80,7 +81,7 @@ package struct SavedMessage: Hashable, Sendable {
             var reader = WireReader(bytes)
             return try BasicProperties(decoding: &reader)
         }
-        // Control characters would take six bytes each.
+        // Store a body with control characters as Base64, because JSON would escape each of them with six bytes.
         let hasControlCharacters = body.contains { $0 < UInt8(ascii: "\t") }
         let text = hasControlCharacters ? nil : String(validating: body, as: UTF8.self)
         let keyText = String(decoding: key, as: UTF8.self)
@@ -155,7 +156,8 @@ private struct Properties: Codable {
 
     init(from decoder: any Decoder) throws {
         let fields = try decoder.container(keyedBy: Name.self)
-        // A message has few of its properties, and asking for a missing one costs as much as reading it.
+        // Iterate over the keys that are present: most properties are absent, and looking up an absent one costs as
+        // much as decoding it.
         for key in fields.allKeys {
             switch key.stringValue {
             case Name.deliveryMode.stringValue: value.deliveryMode = try fields.decodeIfPresent(UInt8.self, forKey: key)
@@ -240,7 +242,7 @@ private struct Entry: Codable {
                 try fields.encode(value.words, forKey: .value)
             }
         }
-        // Many readers keep every number as a double.
+        // Many JSON readers store every number as a double, so larger integers are written as text.
         let exactDoubleLimit: UInt64 = 1 << 53
         try fields.encodeIfPresent(name, forKey: .name)
         try fields.encode(value.typeName, forKey: .type)

@@ -59,8 +59,9 @@ package struct TailPlan: Hashable, Sendable {
 
     /// Throws if a catch-all binding could divert messages from the alternate exchange of another exchange.
     ///
-    /// Federation copies the binding to its upstream. LavinMQ 2.9 uses an alternate exchange whenever no queue is
-    /// reached, even after a binding to another exchange. `incoming` are those bindings.
+    /// This can happen in two ways. Federation copies the binding to the upstream exchange. And LavinMQ 2.9 uses an
+    /// exchange's alternate whenever no queue is reached, even if the message has followed a binding to the tailed
+    /// exchange. `incoming` are those exchange-to-exchange bindings.
     static func checkSources(_ settings: [String: JSONValue], incoming: [BindingInfo]) throws(EndpointError) {
         if settings.keys.contains(where: { $0.hasPrefix("federation-upstream") }) {
             throw refused("the exchange is federated, so \"unroutable\" would change the routing of its upstream")
@@ -92,7 +93,8 @@ package struct TailPlan: Hashable, Sendable {
         if !order.key.isEmpty, type == "fanout" || type == "headers" {
             throw Self.refused("a \(type) exchange ignores keys; leave the key empty, and filter in the console")
         }
-        // Two tails that copied each other's bindings would keep them after the queues have gone.
+        // Ignore the bindings of other tails. Two tails that copied each other's bindings would keep them after the
+        // real queues are gone.
         let others = all.filter { $0.destinationType == .exchange || !$0.destination.hasPrefix(TailOrder.queuePrefix) }
         if order.takesUnroutable {
             self.init(bindings: [try Self.widest(order.key, exchange, isBound: !others.isEmpty)])
@@ -106,7 +108,7 @@ package struct TailPlan: Hashable, Sendable {
         self.init(bindings: toQueues, leftOut: onward.subtracting(toQueues).count)
     }
 
-    /// The bindings that match a message if both one of the originals and the key do.
+    /// The bindings that match exactly the messages that match both `key` and one of the originals.
     private static func copies(
         of originals: [BindingInfo], type: String, key: String
     ) throws(EndpointError) -> Set<Binding> {

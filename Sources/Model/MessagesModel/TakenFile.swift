@@ -2,7 +2,8 @@ package import Foundation
 
 /// A file into which the console has taken all messages of a queue, so that they exist nowhere else.
 ///
-/// A marker beside the file lists the lines that were restored since. A restore skips these, and removes the marker once all are back.
+/// A marker file beside it lists the lines that have been restored since. A restore skips those lines, and removes the
+/// marker once all messages are restored.
 package struct TakenFile: Sendable {
     private static let suffix = ".taken"
 
@@ -47,7 +48,7 @@ package struct TakenFile: Sendable {
         var count = 0
         if FileManager.default.fileExists(atPath: path) {
             let reader = try MessageFileReader(path: path)
-            // A line that is cut off has not left its queue.
+            // Do not count an incomplete last line, because its message was never removed from the queue.
             while let (text, isEnded) = try reader.nextLine() {
                 if isEnded, !text.isEmpty, !restored.contains(reader.line) { count += 1 }
             }

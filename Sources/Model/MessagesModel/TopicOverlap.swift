@@ -2,7 +2,7 @@
 struct TopicOverlap {
     private typealias Words = ArraySlice<Substring>
 
-    /// The work doubles with each `#`, so it has a limit.
+    /// The remaining steps of the search. It is limited because the work doubles with each `#`.
     private var stepsLeft = 2_000
     private var found: Set<[Substring]> = []
 
@@ -10,7 +10,7 @@ struct TopicOverlap {
     static func patterns(_ one: String, _ other: String) -> Set<String>? {
         var overlap = TopicOverlap()
         overlap.walk(words(one), words(other), after: [])
-        // No key consists of one empty word, because the empty key has no words.
+        // Discard the pattern of one empty word. It would be joined to "", which is the key with no words at all.
         let patterns = Set(overlap.found.subtracting([[""]]).map { $0.joined(separator: ".") })
         return overlap.stepsLeft >= 0 && patterns.allSatisfy { $0.utf8.count <= 255 } ? patterns : nil
     }

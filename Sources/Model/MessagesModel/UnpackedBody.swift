@@ -1,13 +1,13 @@
 import CWarrenZlib
 import WarrenAMQP
 
-/// A body that was compressed, as far as it is shown.
+/// The decompressed body of a message, cut off at the size that is shown.
 package struct UnpackedBody: Hashable, Sendable {
     /// "gzip" or "deflate".
     package let encoding: String
     /// At most ``limit`` bytes.
     package let bytes: [UInt8]
-    /// Whether more would follow.
+    /// Whether the decompressed body continues beyond ``bytes``.
     package let isCut: Bool
 
     /// Unpacking stops at this many bytes, because a small body may unpack to gigabytes.
@@ -19,7 +19,8 @@ package struct UnpackedBody: Hashable, Sendable {
         let isGzip = message.body.starts(with: [0x1F, 0x8B])
         let named = message.properties.contentEncoding?.lowercased() ?? ""
         guard isGzip || named.hasPrefix("deflate") || named == "zlib" else { return nil }
-        // "deflate" should have zlib's frame (RFC 9110 §8.4.1.2), but .NET and others send none.
+        // Try "deflate" with and without zlib's wrapper. RFC 9110 §8.4.1.2 requires the wrapper, but .NET and others
+        // omit it.
         let windows = isGzip ? [MAX_WBITS + 16] : [MAX_WBITS, -MAX_WBITS]
         guard let result = windows.lazy.compactMap({ Self.unpack(message, windowBits: $0) }).first else { return nil }
         encoding = isGzip ? "gzip" : "deflate"
@@ -28,7 +29,7 @@ package struct UnpackedBody: Hashable, Sendable {
     }
 
     private static func unpack(_ message: ReadMessage, windowBits: Int32) -> (bytes: [UInt8], isCut: Bool)? {
-        // zlib keeps the address of its stream.
+        // Allocate the stream on the heap, because zlib stores its address.
         let stream = UnsafeMutablePointer<z_stream>.allocate(capacity: 1)
         defer { stream.deallocate() }
         stream.initialize(to: z_stream())

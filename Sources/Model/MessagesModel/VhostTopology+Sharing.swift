@@ -9,9 +9,9 @@ extension VhostTopology {
         let paths = paths(to: queue)
         return paths.keys.sorted().map(\.wrappedValue).filter { name in
             guard let exchange = routingExchange(name), exchange.info.internal != true else { return false }
-            let own = paths[name.exact] ?? []
+            let bindingsTowardsQueue = paths[name.exact] ?? []
             if route(from: name, keys: nil).passesPlugin || exchange.type == "headers" { return true }
-            return own.contains { binding in
+            return bindingsTowardsQueue.contains { binding in
                 guard exchange.type == "fanout" || binding.routingKey.exact != queue.exact else { return false }
                 return exchange.bindings.contains {
                     leadsElsewhere($0, than: queue) && $0.overlaps(binding, in: exchange)
@@ -20,7 +20,7 @@ extension VhostTopology {
         }
     }
 
-    /// The bindings that lead to a queue, directly or through other exchanges, by their source.
+    /// The bindings that lead to a queue, directly or through other exchanges, grouped by their source exchange.
     func paths(to queue: String) -> [ExactName: [BindingInfo]] {
         var paths: [ExactName: [BindingInfo]] = [:]
         var waiting = bindings(to: queue, isQueue: true)

@@ -7,7 +7,7 @@ package struct DeadLetterRoute: Sendable {
     /// The route that starts at the dead-letter exchange.
     package let route: Route
 
-    /// The names of the queues that they may reach; nil if these cannot be known.
+    /// The names of the queues that the dead letters may reach; nil if they cannot be known.
     package var queues: [String]? { route.isComplete ? route.queues.map(\.wrappedValue) : nil }
 
     /// The IDs of ``queues``; empty if they cannot be known.
@@ -17,8 +17,8 @@ package struct DeadLetterRoute: Sendable {
 extension RoutingTable {
     /// The routes of a queue's dead letters through its dead-letter exchange.
     ///
-    /// - Parameter key: The queue's dead-letter routing key. Without one a message keeps its own, which a client chooses
-    ///   if it publishes through a binding with wildcards.
+    /// - Parameter key: The queue's dead-letter routing key. If it is nil, each message keeps its own key, which cannot
+    ///   be known for a message that arrived through a binding with wildcards.
     package func deadLetterRoutes(of queue: QueueID, exchange: String, key: String?, limit: Int) -> [DeadLetterRoute] {
         let exchange = ObjectID(vhost: queue.vhost, name: exchange)
         return (key.map { [$0] } ?? keys(into: queue)).map { key in

@@ -27,15 +27,15 @@ package struct Forwarder: Hashable, Sendable {
     package let id: ObjectID
     /// See ``FederationLink/identity``; nil unless it is a link that the broker lists.
     package private(set) var linkIdentity: ObjectID?
-    /// An end is nil if the broker does not report it.
+    /// The ends that it consumes from and publishes to. Each is nil if the broker does not report it.
     package let source: End?
     package let destination: End?
     /// Whether it is connected at both ends; nil if its state is not known.
     package let isConnected: Bool?
-    /// The value of its parameter, without passwords; nil if the user may not read it.
+    /// The value of the runtime parameter that defines it, without passwords; nil if the user may not read that.
     private let definition: [String: JSONValue]?
-    /// Creates the forwarder of a shovel that the broker lists, or that a parameter defines.
 
+    /// Creates the forwarder of a shovel that the broker lists, or that a parameter defines.
     package init(_ shovel: ShovelInfo) {
         kind = .shovel
         id = ObjectID(vhost: shovel.vhost ?? "", name: shovel.name)
@@ -59,7 +59,7 @@ package struct Forwarder: Hashable, Sendable {
         definition = upstream
     }
 
-    /// The link that a policy gives an exchange, for a broker that does not list its links.
+    /// Creates the federation link that an exchange's policy implies, for a broker that does not list its links.
     init(federating exchange: ObjectID, from name: String, upstream: [String: JSONValue]?) {
         kind = .exchangeLink
         id = ObjectID(vhost: exchange.vhost, name: name)
@@ -116,7 +116,7 @@ package struct Forwarder: Hashable, Sendable {
 
 extension Forwarder.End {
     fileprivate init?(_ name: String, isQueue: Bool, at uri: String, defaultVhost: String) {
-        // Several URIs are the nodes of one cluster.
+        // If there are several URIs, they are nodes of one cluster, so the first is enough.
         guard let parts = uri.prefixMatch(of: #/\w+://(?:[^/]*@)?(?<host>[^/?,]*)(?:/(?<vhost>[^?,]+))?/#) else {
             return nil
         }

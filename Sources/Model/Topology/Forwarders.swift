@@ -3,7 +3,7 @@ package import WarrenManagementModel
 
 /// The shovels and federation links of all vhosts, as far as the user may read them. Their ends can be in any vhost.
 package struct Forwarders: Sendable {
-    /// The components of the parameters that define them.
+    /// The `component` names of the runtime parameters that define shovels and federation upstreams.
     package static let shovelComponent = "shovel"
     package static let upstreamComponent = "federation-upstream"
     package static let upstreamSetComponent = "federation-upstream-set"
@@ -12,14 +12,15 @@ package struct Forwarders: Sendable {
     /// The federation links; nil if the broker does not list them. ``links(of:policy:)`` then derives them from a
     /// policy.
     package private(set) var links: [Forwarder]?
-    /// Why some of them are not known, as a clause; nil if all are.
+    /// Why some shovels or links are unknown, as a clause; nil if all are known.
     package private(set) var gap: String?
-    /// Whether the broker has silently left out those of the vhosts in which the user has no permission.
+    /// Whether the broker has silently omitted the shovels and links of vhosts in which the user has no permission.
     package private(set) var isFiltered = false
-    /// The parameters keep their passwords, so that a changed password can be detected.
+    /// The runtime parameters, including their passwords, so that a changed password can be detected.
     private var parameters: [ParameterInfo]
 
-    /// Joins the reports of the nodes with the parameters. Without `shovels`, these come from the parameters alone.
+    /// Combines the shovels and links that the nodes report with their parameters. If `shovels` is nil, the shovels are
+    /// derived from the parameters alone.
     package init(shovels: [ShovelInfo]? = nil, links: [FederationLink]? = nil, parameters: [ParameterInfo] = []) {
         let defined = parameters.filter { $0.component == Self.shovelComponent }
         self.parameters = parameters
@@ -61,7 +62,7 @@ package struct Forwarders: Sendable {
         return found
     }
 
-    /// `async let` erases the type of an error, so the error is returned in a `Result`.
+    /// Runs `read` and returns its error in a `Result`, because `async let` would erase the error's type.
     private static func outcome<Value>(of read: @Sendable () async throws(EndpointError) -> Value) async -> Result<
         Value, EndpointError
     > {

@@ -23,7 +23,7 @@ package struct FrameworkProfile: Sendable {
         case optionalEvents
         /// An exchange that gets a copy of each failed message before the original is rejected.
         case retryExchange
-        /// An exchange that shows that the framework's result queues may be in its virtual host.
+        /// An exchange whose presence suggests that the framework's result queues may be in the same virtual host.
         case resultsMarker
     }
 
@@ -52,7 +52,8 @@ package struct FrameworkProfile: Sendable {
     /// The suffix that turns the name of a queue into that of its scheduling queue, which also holds its retries.
     var schedulingSuffix: String?
 
-    /// The first bytes of every body of the framework. Only such a body is searched for a ``Field/json(_:)``.
+    /// The bytes with which all of the framework's message bodies begin. Only such a body is searched for a
+    /// ``Field/json(_:)``.
     package var bodyPrefix: String?
     package var task: Field?
     package var error: Field?
@@ -98,7 +99,8 @@ package struct FrameworkProfile: Sendable {
         common,
     ]
 
-    /// These words also cover EasyNetQ, Spring Cloud Stream, Sneakers and Wolverine.
+    /// Words that many applications use in queue names. They also cover EasyNetQ, Spring Cloud Stream, Sneakers and
+    /// Wolverine.
     private static let common = FrameworkProfile(
         name: "common names",
         names: [
@@ -129,8 +131,8 @@ package struct FrameworkProfile: Sendable {
         return nil
     }
 
-    /// The names of all profiles in their order, each with the index of its profile. The diagnosis looks up every queue
-    /// and every exchange for each refresh.
+    /// The name parts of all profiles by purpose, in the order of ``all``, each with the index of its profile. The
+    /// table is precomputed because the diagnosis looks up every queue and exchange on each refresh.
     private static let namesByPurpose: [Purpose: [(part: NamePart, profile: Int)]] = {
         var table: [Purpose: [(part: NamePart, profile: Int)]] = [:]
         for (index, profile) in all.enumerated() {
@@ -139,7 +141,7 @@ package struct FrameworkProfile: Sendable {
         return table
     }()
 
-    /// Whether a framework has made the queue for its delays. A common word in a name does not prove that.
+    /// Whether the name is that of a specific framework's delay queue. A common word such as "retry" is not enough.
     package static func ownsDelayQueue(_ name: String) -> Bool {
         recognizing(name, as: .delayQueue).map { $0.name != common.name } == true
     }

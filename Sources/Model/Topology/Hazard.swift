@@ -5,10 +5,11 @@ package enum Hazard: Hashable, Sendable {
         /// Only if it was held by a connection that was lost, as on RabbitMQ 4.3.
         case lostConnections
         case everyReturn
-        /// Every return, because this member of the queue runs an older release than the node that answers. The
-        /// release is nil if it is not known.
+        /// Every return counts, because this member of the queue runs an older release than the node that serves the
+        /// management API. The release is nil if it is not known.
         case olderMember(node: String, release: String?)
-        /// Every return, and the limit is 0 although it was declared as negative, which means "none" on RabbitMQ 4.
+        /// Every return counts, and the limit is 0. It was declared as negative, which means "no limit" on RabbitMQ 4
+        /// but 0 on RabbitMQ 3.
         case negativeLimit
     }
 
@@ -20,18 +21,18 @@ package enum Hazard: Hashable, Sendable {
     /// A message expires this many milliseconds after it entered the queue, also while it is held. `notBefore` is the
     /// earliest time at which that can happen, in seconds since 1970; nil if the message's age is not known.
     case expiry(milliseconds: Int, notBefore: Int? = nil)
-    /// Held messages do not count towards the length limit until they are back. The queue then drops its oldest ones.
-    /// The length is nil if the queue limits its bytes.
+    /// Requeueing could exceed the length limit, because held messages do not count towards it until they are back. The
+    /// queue then drops its oldest messages. `maxLength` is nil if the queue limits its bytes.
     case overflow(maxLength: Int?)
     /// The queue is deleted with its messages after this many milliseconds without a consumer; 0 for auto-delete.
     case deletion(afterMilliseconds: Int)
-    /// An argument or a policy key whose effect is not known here.
+    /// An argument or a policy key whose effect Warren does not know.
     case unknownSetting(String)
-    /// A product and version whose behaviour is not known here.
+    /// A product and version whose behaviour Warren does not know.
     case unknownRelease(String)
 }
 
-/// What was seen of a queue when held messages were put back in an orderly way.
+/// The counts of a queue that were observed when held messages were requeued normally, not by a lost connection.
 package struct ReturnReport: Hashable, Sendable {
     /// How many messages were put back.
     package var returned: Int
@@ -39,7 +40,7 @@ package struct ReturnReport: Hashable, Sendable {
     package var readyBefore: Int
     /// Whether the queue then grew by exactly the returned messages.
     package var isCountRestored = false
-    /// Seconds since 1970.
+    /// When the messages were put back, in seconds since 1970.
     package var time: Int
 
     /// Creates a report in which ``isCountRestored`` is still false.
@@ -63,7 +64,7 @@ extension Hazard {
             report.isCountRestored || report.time + Self.clockMargin < (notBefore ?? 0)
         case .overflow(let maxLength):
             report.isCountRestored || report.readyBefore + report.returned <= (maxLength ?? -1)
-        // The queue has answered, so it still exists.
+        // A report exists only if the queue answered after the return, so the queue was not deleted.
         case .deletion: true
         case .unknownSetting, .unknownRelease: report.isCountRestored
         }

@@ -11,11 +11,11 @@ package struct QueueBehaviour: Sendable {
         package var keys: [RoutingKey]?
         /// Its failed deliveries (`x-delivery-count`); nil if they are not known.
         package var deliveryCount: Int?
-        /// All of its returns, as RabbitMQ 4.3 reports them (`x-acquired-count`).
+        /// How often it was returned for any reason, as RabbitMQ 4.3 reports it (`x-acquired-count`).
         package var acquiredCount = 0
         /// Its own TTL (`expiration`), in milliseconds.
         package var ttl: Int?
-        /// A time at which it was not yet in its queue, in seconds since 1970.
+        /// A lower bound on when it entered its queue, in seconds since 1970.
         package var arrivedAfter: Int?
         /// The queues that have dead-lettered it since a consumer last rejected it. It cannot be dead-lettered into one
         /// of them again (RabbitMQ, "Dead Letter Exchanges": dead-letter cycle).
@@ -31,8 +31,9 @@ package struct QueueBehaviour: Sendable {
         package var maxLength: Int?
         /// In bytes of message bodies; nil without such a limit.
         package var maxBytes: Int?
-        /// Whether the full queue drops its oldest messages. Then all of its messages need room: unacknowledged ones may
-        /// come back, and delayed ones and pending dead letters count already.
+        /// Whether the queue drops its oldest messages when it is full. If so, all of its messages count towards the
+        /// limit: unacknowledged ones because they may be requeued, and delayed ones and pending dead letters because
+        /// the broker counts them already.
         package var dropsHead = false
         /// Whether every message expires unless a consumer takes it at once, and is not dead-lettered.
         package var dropsAtOnce = false
@@ -92,10 +93,11 @@ package struct QueueBehaviour: Sendable {
         self.broker = QueueReleases(of: queue, on: broker, nodes: nodes)
     }
 
-    /// LavinMQ accepts the type "quorum", and makes a classic queue.
+    /// Whether the queue really is a quorum queue. LavinMQ accepts the type "quorum", but creates a classic queue.
     private var isQuorum: Bool { queue.type == .quorum && broker.product != .lavinMQ }
 
-    /// Whether a consumer would make the broker delete the queue when it leaves. Then it must be read with `basic.get`.
+    /// Whether the broker may delete the queue when its last consumer leaves. Such a queue must be read with
+    /// `basic.get`.
     package var isAutoDelete: Bool { queue.autoDelete != false }
 
     /// Whether a dead-letter exchange is set. It may not exist, or may lead to no queue.
@@ -108,13 +110,13 @@ package struct QueueBehaviour: Sendable {
         guard isQuorum || broker.product == .lavinMQ else { return nil }
         let declared = rules["delivery-limit"]?.integerValue
         if let declared, declared < 0, broker.mayRun(before: 4, 0) { return (0, .negativeLimit) }
-        // With statistics, RabbitMQ 4 reports the limit itself.
+        // With statistics, RabbitMQ 4 reports the effective limit, so assume its default only if no limit is reported.
         let hasDefault = queue.deliveryLimit == nil && broker.mayRun(atLeast: 4, 0)
         let configured = declared ?? (hasDefault ? Self.defaultDeliveryLimit : nil)
         let limits = [configured, queue.deliveryLimit].compactMap { $0 }.filter { $0 >= 0 }
         guard let limit = limits.min(), limit < Self.unreachableDeliveryLimit else { return nil }
         guard broker.product == .rabbitMQ, broker.mayRun(atLeast: 4, 3) else { return (limit, .everyReturn) }
-        // Until all members have run 4.3, even a 4.3 leader counts `basic.nack`.
+        // Until all members run 4.3, even a 4.3 leader counts `basic.nack` as a failed delivery.
         return (limit, broker.member(before: 4, 3).map { .olderMember(node: $0, release: $1) } ?? .lostConnections)
     }
 
@@ -124,10 +126,10 @@ package struct QueueBehaviour: Sendable {
         guard isQuorum, broker.mayRun(atLeast: 4, 3) else { return nil }
         // For the type, the policy wins over the argument.
         let type = queue.effectivePolicyDefinition?["delayed-retry-type"] ?? rules["delayed-retry-type"]
-        guard type == "all" || type == "returned", let least = rules["delayed-retry-min"]?.integerValue else {
+        guard type == "all" || type == "returned", let minDelay = rules["delayed-retry-min"]?.integerValue else {
             return nil
         }
-        return max(least, rules["delayed-retry-max"]?.integerValue ?? 0)
+        return max(minDelay, rules["delayed-retry-max"]?.integerValue ?? 0)
     }
 
     /// What could take a message out of the queue because it was delivered and put back.
@@ -140,7 +142,8 @@ package struct QueueBehaviour: Sendable {
             // With the default limit of RabbitMQ 4.3, it is very unlikely that one more lost connection drops a
             // message.
             let isLikely = counting != .lostConnections || limit < Self.defaultDeliveryLimit
-            // findings/upgrade-hides-delivery-count.sh
+            // Where every return counts, use the higher of the two counts, because an upgrade can hide the delivery
+            // count (findings/upgrade-hides-delivery-count.sh).
             let count = message.deliveryCount.map { counting == .lostConnections ? $0 : max($0, message.acquiredCount) }
             if count.map({ $0 >= limit }) ?? isLikely { found.append(.deliveryLimit(limit, counting)) }
             if counting == .lostConnections, count.map({ $0 > limit }) ?? expectsDeadLetters(over: limit) {
@@ -153,8 +156,9 @@ package struct QueueBehaviour: Sendable {
             let end = since + Int(Self.maxHoldTime.components.seconds) + Hazard.clockMargin
             if (notBefore ?? 0) <= end { found.append(.expiry(milliseconds: ttl, notBefore: notBefore)) }
         }
-        // Without consumers the queue would have dropped the same messages anyway, provided that returned ones keep their
-        // place. A quorum queue without a delivery limit puts them at its end.
+        // Overflow is a new risk only if the queue has consumers, or if returned messages lose their place. Otherwise
+        // the queue would have dropped the same messages anyway. A quorum queue without a delivery limit requeues at
+        // its end.
         var requeuesAtTail: Bool { isQuorum && deliveryLimit == nil }
         if rules.dropsHead, queue.consumers != 0 || requeuesAtTail {
             found.append(.overflow(maxLength: rules.maxBytes == nil ? rules.maxLength : nil))
@@ -163,8 +167,8 @@ package struct QueueBehaviour: Sendable {
         return found
     }
 
-    /// Whether dead letters are likely to arrive with more failed deliveries than a limit: they come from a queue whose own
-    /// limit is no lower, or the limit is low enough for a few rejections.
+    /// Whether dead letters are likely to arrive with more failed deliveries than `limit`. They are if their source
+    /// queue has a limit at least as high, or if `limit` is so low that a few rejections exceed it.
     private func expectsDeadLetters(over limit: Int) -> Bool {
         let sources = topology?.possibleDeadLetterSources(of: queue.name) ?? []
         return sources.contains { source in
@@ -189,7 +193,7 @@ package struct QueueBehaviour: Sendable {
         capacity.overheadBytes =
             switch broker.product {
             case .warren: nil
-            // findings/quorum-queue-counts-headers.sh
+            // Quorum queues on RabbitMQ 4.3 count the properties too (findings/quorum-queue-counts-headers.sh).
             case .rabbitMQ: isQuorum && broker.mayRun(atLeast: 4, 3) ? 0 : nil
             // LavinMQ counts the exchange and the key too, each of up to 255 bytes.
             case .lavinMQ, .other: 2 * 255 + 64
@@ -206,7 +210,7 @@ package struct QueueBehaviour: Sendable {
         return losses(entering: message, hops: 0)
     }
 
-    /// Whether ``losses(adding:)`` can have a result for some message without a TTL of its own.
+    /// Whether ``losses(adding:)`` can report a hazard for a message that has no TTL of its own.
     package var hasHazardsWhenAdded: Bool { rules.messageTTL != nil || deletion != nil || !unknowns.isEmpty }
 
     private func losses(entering message: Message, hops: Int) -> [Hazard] {
@@ -262,7 +266,7 @@ package struct QueueBehaviour: Sendable {
         return rules.expires.map { .deletion(afterMilliseconds: $0) }
     }
 
-    /// The settings and releases whose effect is not known here. Arguments without `x-` are ignored, as brokers and
+    /// The settings and releases whose effect Warren does not know. Arguments without `x-` are ignored, as brokers and
     /// their plugins ignore them.
     private var unknowns: [Hazard] {
         let arguments = queue.arguments.keys.filter {

@@ -12,12 +12,12 @@ struct QueueReleases: Sendable {
 
     let product: EndpointCapabilities.Product
     private let title: String
-    /// The version of the node that answers.
+    /// The version of the node that serves the management API.
     private let version: String
     /// A member's version is nil if its node is down, or if the user may not list nodes.
     private let members: [(node: String, version: String?)]
 
-    /// Without `nodes`, all members count as running the release of the node that answers.
+    /// If `nodes` is empty, all members are assumed to run the release of the node that serves the management API.
     init(of queue: QueueInfo, on broker: EndpointCapabilities, nodes: [NodeInfo]) {
         product = broker.product
         title = broker.productTitle

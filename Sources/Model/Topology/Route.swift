@@ -16,14 +16,14 @@ package struct Route: Hashable, Sendable {
 
     /// Every queue that the message may reach, in the order in which they were found.
     package private(set) var queues: [ExactName] = []
-    /// Those of ``queues`` that it reaches in any case.
+    /// Those of ``queues`` that the message is certain to reach.
     package private(set) var certainQueues: Set<ExactName> = []
     /// False if the message may also reach queues that are not listed.
     package private(set) var isComplete = true
     /// Whether the message passes an exchange of a plugin, which may delay, drop or forward it.
     package private(set) var passesPlugin = false
 
-    /// Whether the message reaches exactly ``queues``, and at once.
+    /// Whether the message is certain to reach all of ``queues`` and no others, without a plugin that could delay it.
     package var isExact: Bool { isComplete && !passesPlugin && certainQueues.count == queues.count }
 
     /// Follows a message within one virtual host.
@@ -55,6 +55,7 @@ package struct Route: Hashable, Sendable {
             if isCertain { certainQueues.insert(name.exact) }
         }
         while let (name, isCertain) = waiting.popLast() {
+            // The default exchange routes each key to the queue of that name.
             if name.isEmpty {
                 if keys == nil { isComplete = false }
                 for case let queue? in (keys ?? []).map({ String(validating: $0, as: UTF8.self) })
@@ -66,26 +67,27 @@ package struct Route: Hashable, Sendable {
             guard let found = try exchange(name) else { continue }
             if !found.isBuiltIn { passesPlugin = true }
             if !found.routesByBindings { isComplete = false }
-            var isRouted = false
+            var isCertainlyRouted = false
             var mayBeRouted = false
             for (binding, matches) in found.bindings(matching: keys, headers: headers) {
                 guard queues.count < limit, seenExchanges.count / 2 < limit else {
                     isComplete = false
                     return
                 }
-                isRouted = isRouted || matches
+                isCertainlyRouted = isCertainlyRouted || matches
                 mayBeRouted = true
                 follow(.binding(binding))
                 if binding.destinationType == .queue {
                     add(queue: binding.destination, isCertain: isCertain && matches)
                 } else if try exchange(binding.destination) == nil {
-                    // A definitions file may bind to an exchange that a client declares.
+                    // The destination is unknown, so the route may continue. A definitions file may bind to an exchange
+                    // that only a client declares.
                     isComplete = false
                 } else {
                     visit(exchange: binding.destination, isCertain: isCertain && matches)
                 }
             }
-            if !isRouted, let alternate = found.alternate {
+            if !isCertainlyRouted, let alternate = found.alternate {
                 follow(.alternate(of: name.exact))
                 visit(exchange: alternate, isCertain: isCertain && !mayBeRouted)
             }

@@ -26,12 +26,14 @@ package final class RoutingExchange: Sendable {
 
     var isBuiltIn: Bool { Self.builtInTypes.contains(info.type ?? "") }
 
-    /// False for plugins that do something else with a message, and for types that are not known here.
+    /// Whether the exchange delivers messages along its bindings. False for plugin types that do something else with a
+    /// message, and for unknown types.
     var routesByBindings: Bool {
         Self.builtInTypes.contains(type) || ["x-consistent-hash", "x-modulus-hash", "x-random"].contains(type)
     }
 
-    /// The bindings that a message may follow, each with whether it certainly does. Nil stands for any keys or headers.
+    /// The bindings that a message may follow, each with whether it certainly does. Pass nil for keys or headers that
+    /// are not known.
     func bindings(matching keys: [RoutingKey]?, headers: [String: JSONValue]? = nil) -> some Sequence<
         (BindingInfo, isCertain: Bool)
     > {
@@ -78,7 +80,8 @@ package final class RoutingExchange: Sendable {
     }
 }
 
-/// The binding keys of an exchange as a tree of words (AMQP 0-9-1 §3.1.3.3). Bindings are given by their position.
+/// The binding keys of an exchange as a tree of words (AMQP 0-9-1 §3.1.3.3). A binding is identified by its index in
+/// the exchange's `bindings`.
 private struct BindingIndex {
     typealias Word = ArraySlice<UInt8>
 

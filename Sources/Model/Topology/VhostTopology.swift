@@ -5,7 +5,7 @@ package final class VhostTopology: Sendable {
     /// The search for the route of a dead letter ends at this many queues.
     private static let maxDeadLetterTargets = 100
 
-    /// Queues of other virtual hosts are left out.
+    /// The name of the virtual host.
     package let vhost: String
     private let broker: EndpointCapabilities
     private let routing: RoutingTable
@@ -110,25 +110,26 @@ package final class VhostTopology: Sendable {
         upstream(of: [name], areQueues: true).queues.subtracting([name.exact])
     }
 
-    /// Whether a queue is the last stop of other queues' dead letters.
+    /// Whether a queue may receive the dead letters of other queues, and has no dead-letter exchange of its own.
     package func isDeadLetterQueue(_ name: String) -> Bool {
         rules(of: name)?.deadLetterExchange == nil && !possibleDeadLetterSources(of: name).isEmpty
     }
 
-    /// How the dead letters of a message are affected if it has other keys.
+    /// How the route of a message's dead letter changes if the message gets other routing keys.
     package enum DeadLetterChange: Comparable, Sendable {
-        /// They go to the same queues, or the old keys led to none.
+        /// The dead letter goes to the same queues, or the old keys led to none.
         case none
-        /// They go to other queues, or that cannot be ruled out.
+        /// The dead letter goes to other queues, or that cannot be ruled out.
         case redirected
-        /// They go to more queues than before.
+        /// The dead letter goes to more queues than before.
         case duplicated
-        /// They reach no queue where the old keys reached one.
+        /// The dead letter reaches no queue, although it did with the old keys.
         case dropped
     }
 
-    /// Compares the dead-letter routes of two messages in a queue, through every queue that passes their keys on. If
-    /// the old keys are not known, only a drop can be detected.
+    /// Compares where a message in the queue `start` is dead-lettered with its old keys and with its new keys. Further
+    /// dead-lettering is followed for as long as the queues keep the keys. If the old keys are not known, only a drop
+    /// can be detected.
     package func deadLetterChange(in start: ExactName, from old: [RoutingKey]?, to new: [RoutingKey])
         -> DeadLetterChange
     {
@@ -150,8 +151,8 @@ package final class VhostTopology: Sendable {
         return .none
     }
 
-    /// Whether a queue's name, as the routing key of a message or as an extra one, can lead its dead letter to other queues
-    /// than its own key would.
+    /// Whether using the queue's name as a message's routing key, or as an extra key, can send its dead letter to
+    /// different queues than the message's own key would.
     package func nameMayRedirectDeadLetters(of start: QueueBehaviour) -> Bool {
         let key = Array(start.queue.name.utf8)
         var waiting = [start]
@@ -198,8 +199,8 @@ package final class VhostTopology: Sendable {
 extension QueueBehaviour {
     /// Reads a queue that messages are taken from, with the releases of its members.
     ///
-    /// `topology` is that of the queue's virtual host. If it is nil, the topology is read only if dead letters that the
-    /// queue sends or receives matter.
+    /// `topology` is that of the queue's virtual host. If it is nil, the topology is read only when it is needed: if
+    /// the queue has a dead-letter exchange, or if incoming dead letters could exceed its delivery limit.
     /// - Throws: ``EndpointError/notFound(_:)`` if there is no such queue, or the error of any other failed request.
     package static func read(
         _ id: QueueID, at endpoint: any Inspecting, in topology: VhostTopology? = nil
@@ -219,14 +220,16 @@ extension QueueBehaviour {
             queue.consumers = try await endpoint.listedQueue(id, withStatistics: true).consumers
         }
         let nodes = try await members(of: queue, at: endpoint)
-        let known = QueueBehaviour(queue, on: broker, nodes: nodes, in: topology)
-        guard topology == nil, known.hasDeadLetterExchange || known.deliveryLimit?.counting == .lostConnections else {
-            return known
+        let behaviour = QueueBehaviour(queue, on: broker, nodes: nodes, in: topology)
+        guard topology == nil, behaviour.hasDeadLetterExchange || behaviour.deliveryLimit?.counting == .lostConnections
+        else {
+            return behaviour
         }
         return QueueBehaviour(queue, on: broker, nodes: nodes, in: try await .read(id.vhost, at: endpoint))
     }
 
-    /// The nodes with their releases; none if the queue can only be on the node that answers.
+    /// The nodes with their releases; empty if the queue is not a RabbitMQ quorum queue, or the broker has only one
+    /// node.
     private static func members(of queue: QueueInfo, at endpoint: any Inspecting) async throws(EndpointError)
         -> [NodeInfo]
     {
@@ -238,7 +241,7 @@ extension QueueBehaviour {
             // Without statistics the list has no releases.
             if nodes.contains(where: { $0.version != nil }) { return nodes }
         } catch .forbidden {
-            // Listing nodes requires the tag "monitoring". The overview still has the release of one.
+            // Listing nodes requires the tag "monitoring". Fall back on the release of the one node that answers.
         }
         let answering = try await endpoint.overview().node
         return members.map { name in

@@ -90,7 +90,7 @@ package enum Figures {
         count(value.map { Int(exactly: $0.rounded()) ?? Int.max })
     }
 
-    /// A number of a chart's scale, as short as possible: "2k", "2.5k", "0.1".
+    /// A label on a chart's axis, as short as possible: "2k", "2.5k", "0.1".
     package static func scale(_ value: Double) -> String {
         guard value.isFinite, value < 1e15 else { return "∞" }
         for (scale, suffix) in units where value >= Double(scale) { return short(value / Double(scale)) + suffix }

@@ -21,20 +21,23 @@ package enum Spelling {
 
     /// The optimal string alignment distance (Damerau, 1964).
     private static func mistakes(_ typed: [Character], _ known: [Character]) -> Int {
-        var older = [Int]()
-        var last = Array(0...known.count)
+        var rowBeforePrevious = [Int]()
+        var previousRow = Array(0...known.count)
         for (row, letter) in typed.enumerated() {
-            var next = [row + 1]
+            var currentRow = [row + 1]
             for (column, wanted) in known.enumerated() {
-                var best = min(last[column + 1] + 1, next[column] + 1, last[column] + (letter == wanted ? 0 : 1))
+                var best = min(
+                    previousRow[column + 1] + 1, currentRow[column] + 1,
+                    previousRow[column] + (letter == wanted ? 0 : 1))
+                // Two swapped neighbours count as one mistake.
                 if row > 0, column > 0, letter == known[column - 1], typed[row - 1] == wanted {
-                    best = min(best, older[column - 1] + 1)
+                    best = min(best, rowBeforePrevious[column - 1] + 1)
                 }
-                next.append(best)
+                currentRow.append(best)
             }
-            older = last
-            last = next
+            rowBeforePrevious = previousRow
+            previousRow = currentRow
         }
-        return last[known.count]
+        return previousRow[known.count]
     }
 }

@@ -9,9 +9,9 @@ extension String {
 }
 
 extension Unicode.Scalar {
-    /// What is shown in its place. C0 controls and DEL become the control pictures (U+2400 …); C1 controls, bidi marks,
-    /// overrides and isolates, zero-width and other ignorable characters, line and paragraph separators and unassigned
-    /// code points become U+FFFD.
+    /// The character that is shown in place of this one. C0 controls and DEL become the control pictures (U+2400 …). C1
+    /// controls, bidi marks, overrides and isolates, zero-width and other ignorable characters, line and paragraph
+    /// separators and unassigned code points become U+FFFD.
     package var visible: Self {
         if isPlain { return self }
         if value < 0x20 { return Self(0x2400 + value) ?? .replacement }
@@ -23,7 +23,8 @@ extension Unicode.Scalar {
         }
     }
 
-    /// Latin letters, dashes and dots, boxes, blocks and braille: they take one column, and need no table look-up.
+    /// Whether this is a Latin letter, a dash or dot, or a box, block or braille character. These take one column, and
+    /// need no table look-up.
     @inlinable package var isPlain: Bool {
         switch value {
         case 0x20..<0x7F, 0xA0..<0xAD, 0xAE..<0x300, 0x2010...0x2027, 0x2500...0x259F, 0x2800...0x28FF: true

@@ -15,12 +15,14 @@ enum CharacterTables {
         guard let tables = UnsafeMutablePointer(mutating: pcre2_maketables_8(nil)),
             let context = pcre2_compile_context_create_8(nil)
         else { preconditionFailure("out of memory") }
-        // `pcre2_maketables` follows the locale of the process, which must not decide what a pattern matches.
+        // Overwrite every entry, because `pcre2_maketables` follows the locale of the process, which must not decide
+        // what a pattern matches.
         for byte in 0...255 {
             let (model, other) = describe(byte)
             tables[lowerCase + byte] = UInt8(max(byte, other))
             tables[otherCase + byte] = UInt8(other)
             tables[types + byte] = tables[types + model]
+            // In each class's bitmap, copy the bit of the model character to this byte.
             for start in stride(from: classes, to: types, by: 32) {
                 let bit = tables[start + model / 8] >> (model % 8) & 1
                 tables[start + byte / 8] = tables[start + byte / 8] & ~(1 << (byte % 8)) | bit << (byte % 8)

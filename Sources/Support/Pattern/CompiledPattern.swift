@@ -5,13 +5,15 @@ final class CompiledPattern: @unchecked Sendable {
     let code: OpaquePointer
     /// The text that PCRE2 accepted.
     let text: String
-    /// The bytes that PCRE2 saves at each point of backtracking. They grow with the number of groups.
+    /// The number of bytes that PCRE2 saves at each backtracking point. It grows with the number of groups.
     let frameSize: Int
 
-    /// How many characters of a pattern may be respelled. Each one costs another compilation.
+    /// How many characters of a pattern may be escaped so that PCRE2 accepts them; see `respell`. Each one costs
+    /// another compilation.
     private static let maxRespellings = 32
 
-    /// The errors that depend on a limit, on an option, or on the release of PCRE2.
+    /// The errors that another broker might not report, because they depend on a limit, an option or the release of
+    /// PCRE2.
     private static let localErrors = [
         PCRE2_ERROR_PATTERN_TOO_LARGE, PCRE2_ERROR_PARENTHESES_NEST_TOO_DEEP, PCRE2_ERROR_LOOKBEHIND_NOT_FIXED_LENGTH,
         PCRE2_ERROR_UNKNOWN_UNICODE_PROPERTY, PCRE2_ERROR_BACKSLASH_C_CALLER_DISABLED,
@@ -24,11 +26,13 @@ final class CompiledPattern: @unchecked Sendable {
                 isOnlyHere: true)
         }
         var bytes = Array(written.utf8)
-        // `Matcher` counts the callouts. `\C` can split a letter, after which a match is undefined (pcre2pattern(3)).
+        // Enable callouts so that `Matcher` can count steps. Forbid `\C`, because it can split a UTF-8 character, after
+        // which a match is undefined (pcre2pattern(3)).
         let code = try Self.compile(&bytes, options: options | PCRE2_AUTO_CALLOUT | PCRE2_NEVER_BACKSLASH_C)
         var heapLimit: UInt32 = 0
         var frameSize = 0
-        // Under a pattern's own heap limit, the result would depend on the memory that earlier matches left behind.
+        // Refuse a pattern that sets its own heap limit, because its result would depend on the memory that earlier
+        // matches left behind.
         guard pcre2_pattern_info_8(code, UInt32(PCRE2_INFO_HEAPLIMIT), &heapLimit) == PCRE2_ERROR_UNSET else {
             pcre2_code_free_8(code)
             throw Pattern.Invalid(problem: "(*LIMIT_HEAP) is not supported", offset: 0, isOnlyHere: true)
@@ -47,7 +51,7 @@ final class CompiledPattern: @unchecked Sendable {
         while true {
             var error: Int32 = 0
             var offset = 0
-            // The added zero gives the empty pattern an address.
+            // Append a zero byte, so that even an empty pattern is passed as a valid pointer.
             let code = pcre2_compile_8(bytes + [0], bytes.count, options, &error, &offset, CharacterTables.latin1)
             if let code { return code }
             respelled += 1
@@ -60,9 +64,11 @@ final class CompiledPattern: @unchecked Sendable {
         }
     }
 
-    /// RabbitMQ 3.10 has PCRE 8, which takes the hyphen in `[\w-.]` and the letter in `\y` literally. PCRE2 refuses both.
-    /// Definitions and data directories have such patterns, so this escapes the character. Returns false for any other
+    /// Escapes the character that caused a compile error if PCRE 8 would take it literally. Returns false for any other
     /// error.
+    ///
+    /// RabbitMQ 3.10 uses PCRE 8, which accepts the hyphen in `[\w-.]` and the letter in `\y`, while PCRE2 refuses
+    /// both. Existing definitions and data directories contain such patterns.
     private static func respell(_ bytes: inout [UInt8], after error: Int32, at offset: Int) -> Bool {
         // Releases of PCRE2 differ in whether the offset points at the character or just after it.
         switch error {

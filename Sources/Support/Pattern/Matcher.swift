@@ -53,7 +53,8 @@ final class Matcher: @unchecked Sendable {
     }
 
     private func step(_ block: UnsafeMutablePointer<pcre2_callout_block_8>) -> Int32 {
-        // One item, such as a long class with a star, may be compared with the whole rest of the name.
+        // Charge more for a long item and a long remaining name, because one item, such as a large character class with
+        // `*`, may be compared with the whole rest of the name.
         let rest = block.pointee.subject_length - block.pointee.current_position
         steps += baseCost + block.pointee.next_item_length * rest / 1024
         return steps > limit ? PCRE2_ERROR_CALLOUT : 0

@@ -26,7 +26,8 @@ package struct Pattern: Hashable, Sendable {
 
         /// As `(?i)`.
         package static let ignoresCase = Options(rawValue: PCRE2_CASELESS)
-        /// As `(*UTF)`: a dot takes a whole letter instead of one byte, and all letters have a case.
+        /// As `(*UTF)`: a dot matches a whole character instead of one byte, and case folding also applies to non-ASCII
+        /// letters.
         package static let unicode = Options(rawValue: PCRE2_UTF)
     }
 
@@ -67,7 +68,8 @@ package struct Pattern: Hashable, Sendable {
         /// Spending the default budget takes a few tenths of a second.
         package init(steps: Int = 50 * Pattern.maxSteps) { granted = steps }
 
-        /// Runs one match, which gets its limit and returns the steps that it took.
+        /// Runs one match and charges its steps to the budget. `match` receives its step limit and returns the steps
+        /// that it took.
         fileprivate mutating func spend(_ match: (_ limit: Int) -> Int) {
             granted += Self.stepsPerMatch
             let limit = min(Pattern.maxSteps, granted - spent)
@@ -98,7 +100,7 @@ package struct Pattern: Hashable, Sendable {
         return try matches(name, budget: &budget)
     }
 
-    /// Whether the pattern matches anywhere in one of many names.
+    /// Whether the pattern matches anywhere in a name. Use this with a shared budget when matching many names.
     /// - Throws: If the match needs more than ``maxSteps``, or more than the budget has left.
     package func matches(_ name: String, budget: inout Budget) throws(LimitReached) -> Bool {
         var answer: Bool?

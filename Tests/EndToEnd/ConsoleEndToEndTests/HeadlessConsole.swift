@@ -1,11 +1,11 @@
-import WarrenManagementModel
-import WarrenPanelKit
-import WarrenConsoleKit
-import WarrenTerminal
 import Foundation
 import Synchronization
+import WarrenConsoleKit
 import WarrenManagementClient
+import WarrenManagementModel
 import WarrenMessagesModel
+import WarrenPanelKit
+import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenChanges

@@ -1,13 +1,13 @@
-import WarrenManagementModel
-import WarrenPanelKit
-import WarrenMonitor
-import WarrenTerminal
 import Synchronization
 import Testing
 import WarrenAMQP
 import WarrenAMQPClient
+import WarrenManagementModel
 import WarrenMessages
 import WarrenMessagesModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp

@@ -1,16 +1,17 @@
 /// The metadata proposals that have been applied. A node sends a proposal again if it is not applied in time, so the
-/// log may hold it twice: only the first copy is applied (thesis §6.3). This is replicated state and part of every
+/// log may hold it twice: only the first copy is applied (Raft thesis §6.3). This is replicated state and part of every
 /// snapshot.
 ///
-/// For each node it holds the latest incarnation, and the numbers of the applied proposals from the lowest one that the
-/// node still waits for.
+/// For each node, this holds the latest incarnation and the numbers of that incarnation's applied proposals. Numbers
+/// below the lowest one that the node still waits for are dropped.
 struct AppliedProposals: Hashable {
     /// The proposals of one node.
     struct Origin: Hashable {
         let node: UInt32
         var incarnation: UInt64
+        /// The lowest proposal number that the node still waits for.
         var floor: UInt64
-        /// Ascending, none below the floor.
+        /// The numbers of the applied proposals, ascending. None is below `floor`.
         var numbers: [UInt64]
     }
 
@@ -45,8 +46,8 @@ struct AppliedProposals: Hashable {
         return true
     }
 
-    /// Whether the start of a node has been applied. Before that, the metadata does not know whether the node has lost
-    /// data.
+    /// Whether the `nodeStarted` proposal of this incarnation has been applied. Until then, the metadata does not say
+    /// whether the node has lost data.
     func hasStarted(_ home: QueueHome) -> Bool {
         origins.contains { $0.node == home.node && $0.incarnation == home.incarnation }
     }

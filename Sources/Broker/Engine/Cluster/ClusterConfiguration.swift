@@ -5,13 +5,14 @@ package struct ClusterConfiguration {
     package var node: UInt32
     /// The names of all nodes: node `k` is `names[k - 1]`.
     package var names: [String]
-    /// The number of this start of the node: higher than at every earlier start, and not 0. The caller must store it.
+    /// The number of this start of the node: higher than at every earlier start, and not 0. The caller must persist it
+    /// across restarts.
     package var incarnation: UInt64
     /// Sends bytes to the other nodes.
     package var transport: any ClusterTransport
     /// Records the events of the cluster and the confirms of watched queues; nil records nothing.
     package var recorder: TimelineRecorder?
-    /// A log of the metadata with more entries than this is replaced by a snapshot.
+    /// The metadata log is replaced by a snapshot when it has more entries than this.
     package var snapshotEntries = 4096
 
     /// Creates the configuration of one member. `node` must be between 1 and `names.count`, and `incarnation` at least

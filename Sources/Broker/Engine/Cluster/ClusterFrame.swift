@@ -21,12 +21,12 @@ struct ClusterFrame {
         case raft = 2
         /// A command for the leader of a group; see `MetadataProposal`.
         case proposal = 3
-        /// The sender no longer has the member of a group that the receiver wrote to; see `MemberLoss`.
+        /// Reports that the Raft member which the receiver addressed no longer exists on the sender; see `MemberLoss`.
         case memberLost = 8
-        /// The sender serves clients, and has applied the metadata up to the index that the group field holds.
+        /// Announces that the sender serves clients and has applied the metadata up to the index in the group field.
         case metadataApplied = 9
-        /// The group field holds how many connections or channels a vhost or a user has on the sender. The payload is
-        /// one byte for the `ClientCounts.Kind`, followed by the name.
+        /// Reports how many connections or channels a vhost or a user has on the sender. The group field holds the
+        /// count. The payload is one byte for the `ClientCounts.Kind`, followed by the name of the vhost or user.
         case clientCount = 10
         /// Commands for the leader of a quorum queue; see `QuorumBatch`.
         case quorumCommands = 16
@@ -34,8 +34,8 @@ struct ClusterFrame {
         case quorumReply = 17
         /// Asks the leader of a quorum queue to send a consumer's deliveries again; see `QuorumResume`.
         case quorumResume = 18
-        /// Opens a relay: a client uses queues of the receiver; see `RelayClient`. The group field of all relay frames
-        /// holds the relay's number.
+        /// Opens a relay, through which a client of the sender uses queues on the receiver; see `RelayClient`. The
+        /// group field of all relay frames holds the relay's number.
         case relayOpen = 4
         /// AMQP bytes of a relay, preceded by the 8-byte metadata index that they refer to.
         case relayBytes = 5
@@ -61,9 +61,9 @@ struct ClusterFrame {
         case truncated, unknownKind, tooLarge, malformed
     }
 
-    /// Size, kind and group.
+    /// The length of the size, kind and group fields together.
     static let headerBytes = 13
-    /// Largest payload: a Raft append may hold one entry beyond its limit.
+    /// The largest allowed payload. It is generous because a Raft append may exceed its size limit by one entry.
     static let maxPayloadBytes = 256 << 20
 
     let kind: Kind

@@ -9,9 +9,10 @@ struct ClusterLink {
 
     init(to peer: UInt32) { self.peer = peer }
 
-    /// Writes one frame whose payload `body` appends.
+    /// Writes one frame. `body` appends the payload.
     mutating func write(_ kind: ClusterFrame.Kind, group: UInt64, _ body: (inout [UInt8]) -> Void) {
         let start = outbound.count
+        // A placeholder for the size, which is filled in below.
         outbound.appendNumber(UInt32(0))
         outbound.append(kind.rawValue)
         outbound.appendNumber(group)
@@ -44,7 +45,7 @@ struct ClusterLink {
 extension PeerHeartbeat {
     private static let byteCount = 24
 
-    /// The nodes that are up for the sender of a heartbeat frame.
+    /// Reads from a heartbeat frame which nodes its sender considers up.
     static func upNodes(_ payload: UnsafeRawBufferPointer) -> [UInt32] {
         var reader = ByteReader(payload, at: byteCount)
         return Array(AnyIterator { reader.uint32() })

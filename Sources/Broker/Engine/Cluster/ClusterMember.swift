@@ -11,20 +11,21 @@ final class ClusterMember {
     private var peerOutput = PeerOutput()
     private var links: [ClusterLink]
     let metadata: MetadataGroup
-    /// Clients here that use queues on other nodes, and clients of other nodes that use queues here.
+    /// The relays, which connect this node's clients to queues on other nodes, and other nodes' clients to queues here.
     private(set) lazy var relays = Relays(node: node, member: self)
-    /// Mirrored queues.
+    /// This node's part in classic mirrored queues, as a leader or a mirror.
     private(set) lazy var mirrors = Mirrors(node: node, member: self)
     /// Whether clients may use the node. It is true once the metadata has caught up with everything that was committed
     /// before this node started or came back to a majority.
     fileprivate(set) var isServing = false
-    /// Whether the node has served clients since it started. Until then its metadata may be of any age.
+    /// Whether the node has served clients since it started. Until then its metadata may be arbitrarily out of date.
     private(set) var hasServed = false
     /// Whether more than half of the nodes are up, as far as this node knows.
     private(set) var hasMajority: Bool
-    /// Messages from the journal, by queue id, until the metadata has caught up and names their queues.
+    /// Messages recovered from the journal, by queue id. They wait here until the metadata has caught up and shows
+    /// which queues exist.
     var recovered: [UInt64: RecoveredMessages] = [:]
-    /// Messages from the journal that were discarded, because no queue on this node holds them any more.
+    /// How many recovered messages were discarded because no queue on this node holds them any more.
     fileprivate(set) var discarded = 0
 
     init(_ configuration: ClusterConfiguration, node: Node) {
@@ -40,18 +41,19 @@ final class ClusterMember {
         for peer in configuration.peers { noteDown(peer) }
     }
 
-    /// This start of the node, as the home of queues.
+    /// This node's number and current incarnation, as recorded in the queues that live here.
     var home: QueueHome { QueueHome(node: configuration.node, incarnation: configuration.incarnation) }
     /// The other nodes that are up.
     private(set) var upHomes: [QueueHome] = []
-    /// For each other node, which nodes were up for it when it last sent a heartbeat.
+    /// For each other node, the nodes that it listed as up in its last heartbeat.
     private var upForPeers: [UInt32: [UInt32]] = [:]
     /// The metadata index that was last announced to the other nodes.
     private var announcedIndex: UInt64 = 0
     /// For each node that is down, the time of the next check whether its transient queues must be deleted.
     fileprivate var endsDue: [(peer: UInt32, at: UInt64)] = []
 
-    /// How many times this node has sent its heartbeats. Counts time only while the node's own loop runs.
+    /// How many times this node has sent its heartbeats. It serves as a clock that stands still while the node's loop
+    /// is not running.
     private(set) var heartbeats: UInt64 = 0
 
     /// When a tick is due even if nothing happens.
@@ -64,7 +66,8 @@ final class ClusterMember {
 
     // MARK: Links
 
-    /// Takes the bytes of one `send` of a peer. Malformed bytes, or bytes in the name of another node, reset the link.
+    /// Handles the bytes of one `send` call of a peer. The link is reset if the bytes are malformed or claim to come
+    /// from another node.
     func receive(_ bytes: UnsafeRawBufferPointer, from peer: UInt32) {
         guard node.store.failure == nil, links.contains(where: { $0.peer == peer }) else { return }
         var rest = bytes
@@ -189,7 +192,7 @@ final class ClusterMember {
         if !events.isEmpty { checkMajority() }
     }
 
-    /// Whether a node is up and hears this one. This node itself always counts as up.
+    /// Whether a node is up and receives this node's heartbeats. This node itself always counts as up.
     func isUp(_ peer: UInt32) -> Bool { peer == configuration.node || monitor.isUp(peer) }
 
     func write(
@@ -207,7 +210,7 @@ final class ClusterMember {
         for place in links.indices { links[place].flush(configuration.transport) }
     }
 
-    /// Sends what is left when the node stops.
+    /// Sends the remaining frames when the node stops.
     func sendLast() {
         sendRelayed()
         // The mirrors have been sent the last dead letters, so they can drop the messages that were dead-lettered.
@@ -215,7 +218,7 @@ final class ClusterMember {
         sendRelayed()
     }
 
-    /// The nodes that this one hears and that hear it.
+    /// The other nodes with which this node exchanges heartbeats in both directions.
     var peersUp: [UInt32] { monitor.upNodes }
 
     func send(_ message: RaftMessage) {
@@ -260,8 +263,8 @@ final class ClusterMember {
         for place in links.indices { links[place].flush(configuration.transport) }
     }
 
-    /// Announces the metadata index that this node's clients can see. The other nodes hold back their clients' answers
-    /// until then.
+    /// Announces the metadata index that this node's clients can see. The other nodes do not confirm a change to their
+    /// clients until this node has announced its index.
     private func announceAppliedIndex() {
         guard isServing, announcedIndex != node.topology.index, !node.policyRollout.isRunning else { return }
         announcedIndex = node.topology.index
@@ -270,9 +273,10 @@ final class ClusterMember {
 
     // MARK: Minority
 
-    /// Stops serving when the node reaches half of the cluster or less, itself included: the other half may go on
-    /// without it (RabbitMQ, "Clustering and Network Partitions": `pause_minority`). It notices closed links at once,
-    /// and silent nodes after missed heartbeats. It serves again once it has caught up with the majority.
+    /// Stops serving clients when this node can reach no more than half of the nodes, itself included, because the
+    /// others may continue without it (RabbitMQ, "Clustering and Network Partitions": `pause_minority`). A closed link
+    /// is noticed at once, and a silent node after missed heartbeats. This node serves again once it has caught up with
+    /// the majority.
     private func checkMajority() {
         let reachesMajority = 2 * (monitor.upNodes.count + 1) > configuration.names.count
         guard reachesMajority != hasMajority else { return }
@@ -291,8 +295,9 @@ final class ClusterMember {
         endsDue.append((peer, node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000))
     }
 
-    /// If a node has been down for a while and had transient queues, the leader proposes to delete them. A node that
-    /// another one still reaches is not down. Only the link to it has failed, and it keeps serving its clients.
+    /// On the metadata leader, proposes to delete the transient queues of each node that has been down for a while. A
+    /// node that some other node can still reach does not count as down: only one link has failed, and the node keeps
+    /// serving its clients.
     private func proposeEndsOfDownNodes() {
         for place in endsDue.indices where endsDue[place].at <= node.now.nanoseconds {
             endsDue[place].at = node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000
@@ -306,8 +311,8 @@ final class ClusterMember {
 
     // MARK: Catching up
 
-    /// The metadata has caught up: puts the messages from the journal into the queues that are led or mirrored here,
-    /// and discards the rest.
+    /// Called when the metadata has caught up. Starts serving clients, restores the recovered messages to the queues
+    /// that are led or mirrored here, and discards the other recovered messages.
     func caughtUp() {
         if !isServing { node.policyRollout.finish(in: node) }
         node.joinQuorumQueues()

@@ -5,12 +5,13 @@ internal import WarrenRaft
 /// A command in the log of the metadata, which every node applies.
 enum MetadataCommand {
     case change(TopologyChange)
-    /// The proposing node has started: its transient queues are removed. Once it has applied this entry itself, it has
-    /// caught up with everything that was committed before it started. The leader fills in which nodes are up: one of
-    /// them may become the leader of a mirrored queue that the started node led, so that no messages are lost.
+    /// Records that the proposing node has started, and removes its earlier transient queues. Once that node has
+    /// applied this entry, it has caught up with everything that was committed before it started. The Raft leader fills
+    /// in `up`, the nodes that are up. One of them may take over a mirrored queue that the started node used to lead,
+    /// so that no messages are lost.
     case nodeStarted(up: [QueueHome], hasLostData: Bool)
-    /// This incarnation of a node and all earlier ones are gone: their transient queues are removed, and the names are
-    /// free.
+    /// Records that this incarnation of a node and all earlier ones are gone. Their transient queues are removed, so
+    /// the names can be declared again.
     case nodeDown(QueueHome)
     /// Changes of the leaders and mirrors of mirrored queues.
     case mirrors([MirrorChange])
@@ -72,7 +73,7 @@ extension MetadataCommand {
         }
     }
 
-    /// Reads from the bytes of a `nodeStarted` whether the node has lost data; nil for any other command.
+    /// Returns the `hasLostData` flag of an encoded `nodeStarted` command, or nil for any other command.
     static func hasLostData(_ bytes: some Sequence<UInt8>) -> Bool? {
         switch bytes.first(where: { _ in true }).flatMap(Kind.init(rawValue:)) {
         case .nodeStarted: false
@@ -117,7 +118,7 @@ extension MetadataCommand {
             }
             for _ in 0..<(try reader.readUInt8()) { settings.members.append(try reader.readUInt32()) }
             settings.mirrors = try QueueHome.list(from: &reader)
-            // No node twice, and not more than a group can have.
+            // The members must be ascending node numbers without duplicates, and no more than a Raft group allows.
             guard settings.members.count <= Membership.maxMembers, settings.members.first != 0,
                 zip(settings.members, settings.members.dropFirst()).allSatisfy({ $0 < $1 })
             else { throw .malformed }
@@ -129,7 +130,7 @@ extension MetadataCommand {
     }
 }
 
-/// A command on its way into the log, with what identifies the command. Numbers are little-endian.
+/// The header that identifies a proposed command in the log. Numbers are little-endian.
 ///
 ///     0   node             4 bytes   that proposed the command
 ///     4   incarnation      8 bytes
@@ -137,7 +138,7 @@ extension MetadataCommand {
 ///     20  floor            8 bytes   the lowest number that this incarnation still waits for
 ///     28  command
 struct MetadataProposal {
-    /// The fields before the command.
+    /// The length of the fields before the command.
     static let headerBytes = 28
 
     var node: UInt32

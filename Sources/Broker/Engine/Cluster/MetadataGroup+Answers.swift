@@ -1,15 +1,16 @@
 internal import DequeModule
 
 /// The answer to a declaration or deletion waits until all nodes have applied it (RabbitMQ 3.x:
-/// `mnesia:sync_transaction`). The client may then tell another client, which may be connected to another node.
+/// `mnesia:sync_transaction`). This is needed because the client may then tell a client of another node about the
+/// change.
 extension MetadataGroup {
     /// An answer that waits for other nodes.
     struct PendingAnswer {
         let origin: Origin
         let answer: NodeAnswer
-        /// The index that they must have applied.
+        /// The metadata index that the other nodes must have applied.
         let index: UInt64
-        /// When the answer is given without them, in nanoseconds.
+        /// The time at which the answer is sent even if some nodes have not applied `index`, in nanoseconds.
         let limit: UInt64
     }
 
@@ -26,7 +27,7 @@ extension MetadataGroup {
         tell(origin, answer, onceAppliedTo: pendingAnswers.last?.index ?? 0)
     }
 
-    /// Another node serves clients and has applied the metadata up to this index.
+    /// Records that another node serves clients and has applied the metadata up to `index`.
     func peerApplied(_ peer: UInt32, upTo index: UInt64) {
         appliedByPeers[peer] = index
         sendReadyAnswers()
@@ -46,7 +47,8 @@ extension MetadataGroup {
         }
     }
 
-    /// If a node that is up does not apply a change in time, no answer waits for it until it applies the next one.
+    /// Once the oldest pending answer has timed out, stops waiting for the nodes that have not applied its change.
+    /// Answers wait for such a node again after it has reported a new index.
     func stopWaiting() {
         guard let next = pendingAnswers.first, next.limit <= node.now.nanoseconds else { return }
         appliedByPeers = appliedByPeers.filter { $0.value >= next.index }  // order-free: each by itself

@@ -6,9 +6,9 @@ internal import WarrenRaft
 
 /// The replicated metadata: one Raft group of all nodes, whose commands are `MetadataCommand`s.
 ///
-/// A node sends a proposal to the leader, and again to each new leader, until it is applied here or times out.
-/// `AppliedProposals` makes sure that it is applied once. The node that proposed it answers the client when all nodes
-/// have applied it: see `tell`.
+/// A node sends each proposal to the leader, and again to each new leader, until the node has applied the proposal or
+/// the proposal times out. `AppliedProposals` makes sure that a proposal is applied only once. The proposing node
+/// answers its client when all nodes have applied the proposal; see `tell`.
 final class MetadataGroup: ReplicatedMachine {
     /// A proposal of this node that has not been applied here yet.
     struct Outstanding {
@@ -18,7 +18,8 @@ final class MetadataGroup: ReplicatedMachine {
         /// What the proposal does, for the error when it times out.
         let purpose: String
         let proposedAt: UInt64
-        /// The unused queue that the proposal deletes. The proposal is dropped if the queue is used again.
+        /// The id of the unused queue that the proposal deletes, if any. The proposal is dropped if the queue is used
+        /// again.
         let unused: UInt64?
         /// When to send it to the leader again, or nil if the current leader has not received it.
         var retryAt: UInt64?
@@ -28,23 +29,23 @@ final class MetadataGroup: ReplicatedMachine {
     /// Unowned: the node outlives everything it owns.
     unowned(unsafe) let node: Node
     // swift-format-ignore: NeverUseImplicitlyUnwrappedOptionals
-    /// The group's member here.
+    /// This node's member of the Raft group.
     private(set) var replica: RaftReplica!  // set before it is used
-    /// In the order of their numbers.
+    /// This node's proposals that have not been applied here yet, in the order of their numbers.
     private(set) var outstanding: [Outstanding] = []
     /// Answers that wait for other nodes, oldest first.
     var pendingAnswers = Deque<PendingAnswer>()
     /// The applied index that each other node has reported. Nodes that are not serving clients do not report one.
     var appliedByPeers: [UInt32: UInt64] = [:]
     private var lastNumber: UInt64 = 0
-    /// The node has lost a part of its journal and has not caught up since.
+    /// Whether the node has lost a part of its journal and has not caught up since.
     var hasLostData = false
     /// The number of the latest `nodeStarted` proposal: when it is applied here, this node has caught up.
     private var catchingUp: UInt64 = 0
     var applied = AppliedProposals()
-    /// Since when no leader is known, if none is.
+    /// When the last leader was lost, in nanoseconds. Only meaningful while no leader is known.
     private var leaderlessSince: UInt64
-    /// Entries that could not be read, because another version wrote them.
+    /// The number of log entries that could not be read, because another version wrote them.
     private(set) var unreadable = 0
 
     init(_ configuration: ClusterConfiguration, node: Node) {
@@ -83,8 +84,8 @@ final class MetadataGroup: ReplicatedMachine {
         if let (mark, bytes) = stored.snapshot { replica.snapshots = [(mark.position.index, bytes)] }
     }
 
-    /// The member here has lost its data and waits until the leader replaces it. `areOthersLost` says that the members
-    /// of the node's other groups may have lost data too.
+    /// Marks this node's member as having lost its data, after which it waits for the leader to replace it.
+    /// `areOthersLost` says that the members of the node's other groups may have lost data too.
     func lose(areOthersLost: Bool) {
         join(StoredState(snapshot: .beginning(.none)), floor: node.store.journal.segment)
         replica.areOthersLost = areOthersLost
@@ -164,6 +165,7 @@ final class MetadataGroup: ReplicatedMachine {
     /// while.
     private func forward() {
         guard !outstanding.isEmpty, let leader = replica.group.leader else { return }
+        // Drop the proposals to delete an unused queue if the queue has been used again or is already gone.
         outstanding.removeAll { waiting in
             waiting.unused.map { node.queue(id: $0)?.isUnusedTooLong != true } ?? false
         }
@@ -184,8 +186,8 @@ final class MetadataGroup: ReplicatedMachine {
         }
     }
 
-    /// Takes a proposal of any node. A member that does not lead ignores it, and the proposing node sends it to the
-    /// next leader.
+    /// Appends a proposal from any node to the log. A member that is not the leader ignores it, and the proposing node
+    /// sends it to the next leader.
     func receiveForwarded(_ proposal: [UInt8]) {
         guard replica.isLeader else { return }
         // If the group refuses it now, the proposing node sends it again.
@@ -199,14 +201,14 @@ final class MetadataGroup: ReplicatedMachine {
             let header = proposal.withUnsafeBytes({ MetadataProposal($0) })
         else { return proposal }
         var up = (member.upHomes + [member.home]).filter { $0.node != header.node }
-        // A mirror may take over from a node that has lost its data. If the mirror's node has restarted too, only its
-        // own `nodeStarted` shows whether it still has the data.
+        // A mirror may take over from a node that has lost its data. But the mirror's node may have restarted and lost
+        // its data too, so list only the nodes whose own `nodeStarted` has been applied.
         if hasLostData { up.removeAll { !applied.hasStarted($0) } }
         return header.encoded(MetadataCommand.nodeStarted(up: up, hasLostData: hasLostData).encoded())
     }
 
-    /// Answers proposals that have waited too long with a timeout, because their outcome is unknown. Proposals with the
-    /// origin `.node` never time out.
+    /// Fails the proposals that have waited too long. The error is a timeout, because their outcome is unknown.
+    /// Proposals with the origin `.node` never time out.
     private func giveUp() {
         guard !outstanding.isEmpty else { return }
         let now = node.now.nanoseconds
@@ -230,6 +232,7 @@ final class MetadataGroup: ReplicatedMachine {
         giveUp { $0.origin.control != nil || $0.origin == .check }
     }
 
+    /// The time at which a proposal times out, or nil if it never does. It times out sooner while there is no leader.
     private func limit(of waiting: Outstanding) -> UInt64? {
         if case .node = waiting.origin { return nil }
         let longest = waiting.proposedAt + Limits.proposalMilliseconds * 1_000_000
@@ -239,7 +242,8 @@ final class MetadataGroup: ReplicatedMachine {
 
     // MARK: Events
 
-    /// A node can be reached again. If it leads, it gets all proposals again, because the old link may have lost them.
+    /// Called when a peer can be reached again. If the peer is the leader, all proposals are sent to it again, because
+    /// the old link may have lost them.
     func peerUp(_ peer: UInt32) {
         if replica.group.leader?.node == peer { sendAgain() }
     }
@@ -259,7 +263,7 @@ final class MetadataGroup: ReplicatedMachine {
         return earliest == .max ? nil : earliest
     }
 
-    /// Times out old proposals, and wakes the member to send others again.
+    /// Times out old proposals, and wakes the replica if other proposals are due to be sent again.
     func advance() {
         stopWaiting()
         guard !outstanding.isEmpty else { return }
@@ -282,6 +286,7 @@ final class MetadataGroup: ReplicatedMachine {
             if case .nodeStarted = command, proposal.number == catchingUp { node.cluster?.caughtUp() }
             guard let place = outstanding.firstIndex(where: { $0.number == proposal.number }) else { return }
             let origin = outstanding.remove(at: place).origin
+            // After a bind, the channel may handle further binds while the answer waits for the other nodes.
             var binding: Channel?
             if case .change(.bind) = command, case .channel(let reference) = origin {
                 binding = node.channel(reference)
@@ -354,8 +359,8 @@ final class MetadataGroup: ReplicatedMachine {
         answerLost()
     }
 
-    /// Fails this node's proposals that a snapshot has applied. A snapshot holds no answers, so their outcome is
-    /// unknown here.
+    /// Fails this node's outstanding proposals that an installed snapshot already includes. A snapshot holds no
+    /// answers, so their outcome is unknown here.
     private func answerLost() {
         if applied.contains(node: configuration.node, incarnation: configuration.incarnation, number: catchingUp) {
             node.cluster?.caughtUp()
@@ -367,10 +372,9 @@ final class MetadataGroup: ReplicatedMachine {
 }
 
 extension ProtocolException {
-    /// No majority has confirmed a change in time; it may still be applied (RabbitMQ since 3.13, with Khepri in a
-    /// minority: "INTERNAL_ERROR - Could not declare queue 'q' in vhost '/' on node 'n' because the metadata store
-    /// operation timed out"; rabbitmq-server, pull request 11980. Mnesia in 3.10 reports success and loses the changes
-    /// of one side).
+    /// The error for a change that no majority has confirmed in time. The change may still be applied later. The text
+    /// is that of RabbitMQ since 3.13 with Khepri in a minority (rabbitmq-server, pull request 11980). Mnesia in 3.10
+    /// reports success instead, and loses the changes of one side.
     static func metadataTimeout(_ purpose: String, _ node: String) -> ProtocolException {
         ProtocolException(
             .internalError, "Could not \(purpose) on node '\(node)' because the metadata store operation timed out")

@@ -1,8 +1,8 @@
 internal import WarrenAMQP
 internal import WarrenManagementModel
 
-/// The whole metadata at one index of the log: the applied proposals of each node, and the changes that build the
-/// topology, each with its index, in an order in which they can be applied.
+/// The whole metadata at one index of the log. It consists of each node's applied proposals, and of the changes that
+/// recreate the topology. Each change has its log index, and the changes are in an order in which they can be applied.
 ///
 /// Sizes are in bytes; numbers are big-endian. A list is a 4-byte count followed by its elements.
 ///
@@ -86,7 +86,7 @@ struct MetadataSnapshot {
     }
 }
 
-/// The topology as a list of changes, and back.
+/// Converts the topology to a list of changes, and restores it from such a list.
 extension Node {
     /// The changes that recreate the whole topology, in an order in which they can be applied.
     var wholeTopology: [IndexedChange] {
@@ -95,8 +95,7 @@ extension Node {
         for host in topology.sortedVirtualHosts {
             changes.append((topology.index, .declareVirtualHost(name: host.name)))
             changes += settingChanges(of: host)
-            // Policies come before the queues and exchanges that they apply to, so that these have them from the
-            // beginning.
+            // Set the policies first, so that queues and exchanges have their policy as soon as they are declared.
             for policy in host.policies.sorted {
                 changes.append((topology.index, .setPolicy(virtualHost: host.name, policy)))
             }
@@ -169,7 +168,8 @@ extension Node {
         for (index, change) in snapshot.changes {
             _ = apply(change, index: index)
         }
-        // Mirror sessions that begin now carry this index. A mirror handles them once it has applied the index too.
+        // Move to the snapshot's index first, because the mirror sessions that begin below carry the current index. A
+        // mirror handles a session only once it has applied that index too.
         topology.move(to: snapshot.index)
         // order-free: an array
         for (id, mirroring) in snapshot.mirrorings { queue(id: id)?.mirroringChanged(to: mirroring) }

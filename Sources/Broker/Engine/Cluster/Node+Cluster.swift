@@ -6,10 +6,10 @@ extension Node {
     /// Whether clients may use the node. A member of a cluster serves them only once its metadata has caught up.
     package var isServing: Bool { cluster?.isServing ?? true }
 
-    /// Whether the node is a member of a cluster and does not reach more than half of it, itself included.
+    /// Whether the node is a member of a cluster and cannot reach a majority of the nodes, itself included.
     package var isInMinority: Bool { cluster.map { !$0.hasMajority } ?? false }
 
-    /// Takes the bytes of one `ClusterTransport.send` of another node. Call `tick` afterwards.
+    /// Handles the bytes of one `ClusterTransport.send` of another node. Call `tick` afterwards.
     package func receive(fromPeer peer: UInt32, bytes: UnsafeRawBufferPointer, now: Instant) {
         advance(to: now)
         cluster?.receive(bytes, from: peer)
@@ -58,8 +58,8 @@ extension Node {
         return deadlines.compactMap { $0 }.min()
     }
 
-    /// Closes all client connections, with the same error as a RabbitMQ node that pauses (`rabbit_reader`: its
-    /// connections end with the application), and fails the open requests of the control plane.
+    /// Closes all client connections and fails the control plane's open requests. Clients get the same error as from a
+    /// RabbitMQ node that pauses (`rabbit_reader`: connections end when the application stops).
     func dismissClients() {
         for connection in sortedConnections {
             connection.fail(.brokerStops)
@@ -87,7 +87,7 @@ extension Node {
         onStorageFailure = nil
     }
 
-    /// The latest incarnation of a node that is the home of a transient queue; nil if there is none.
+    /// The latest incarnation of `node` that still has a transient queue; nil if the node has no transient queues.
     func lastTransientHome(on node: UInt32) -> QueueHome? {
         topology.queues.slots.reduce(nil) { latest, queue in
             guard let queue, !queue.isDurable, let home = queue.home, home.node == node else { return latest }
@@ -96,8 +96,8 @@ extension Node {
         }
     }
 
-    /// A node has gone or has started again: removes the transient queues of its earlier incarnations (RabbitMQ,
-    /// "Clustering": transient queues are deleted with their node).
+    /// Removes the transient queues of a node's earlier incarnations, after the node has gone down or restarted
+    /// (RabbitMQ, "Clustering": transient queues are deleted with their node).
     func removeLost(of node: UInt32, before incarnation: UInt64) {
         for host in topology.sortedVirtualHosts {
             for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) where !queue.isDurable {
@@ -117,12 +117,14 @@ extension ProtocolException {
         ProtocolException(.connectionForced, "broker forced connection closure with reason 'shutdown'")
     }
 
-    /// The answer to a change that was in progress. The other nodes may still commit it.
+    /// The error for a change that was in progress when this node lost the majority. The other nodes may still commit
+    /// the change.
     static func lostMajority(_ node: String) -> ProtocolException {
         ProtocolException(.connectionForced, "node '\(node)' cannot reach a majority of its cluster any more")
     }
 
-    /// The control plane asked for a change, and this node cannot reach a majority or has not caught up with it.
+    /// The error for a change that the control plane requests while this node cannot reach a majority or has not caught
+    /// up with it.
     static func notServing(_ node: String) -> ProtocolException {
         ProtocolException(
             .internalError, "node '\(node)' cannot reach a majority of its cluster, or has not caught up with it yet")

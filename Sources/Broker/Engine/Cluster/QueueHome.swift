@@ -1,7 +1,7 @@
-/// The node that holds the messages of a queue. A transient queue ends with this incarnation of the node.
+/// The node that holds the messages of a queue. A transient queue is deleted when this incarnation of the node ends.
 struct QueueHome: Hashable, Sendable {
     /// The number of the node.
     let node: UInt32
-    /// The number of the node's start.
+    /// Identifies one run of the node. It increases with every restart.
     let incarnation: UInt64
 }

@@ -23,7 +23,7 @@ enum QueueLocator: String {
 
 extension ClusterMember {
     /// The node of a quorum queue's first leader (RabbitMQ, "Quorum Queues": queue leader location): the node that the
-    /// client is connected to, or with "balanced" the member's node that leads the fewest queues.
+    /// client is connected to, or with "balanced" whichever of the members' nodes leads the fewest queues.
     func firstLeader(of settings: QueueDefinition, in node: Node) -> QueueHome {
         guard settings.arguments[QuorumSettings.leaderLocator]?.text == "balanced" else { return home }
         var counts: [UInt32: Int] = [:]

@@ -5,11 +5,11 @@ internal import WarrenJournal
 /// Progress of a long body that is sent in several ticks. Until it is sent the channel sends nothing else: no other
 /// frame may come between those of a content (AMQP 0-9-1 §4.2.6).
 struct BodyCursor {
-    /// Retained, so that an early acknowledgement does not free the record.
+    /// The message's record. It is retained, so that an early acknowledgement does not free the record.
     let record: RecordPosition
     let shape: MessageRecord.Shape
     var sent = 0
-    /// The next chunk is being read back.
+    /// Whether the next chunk of the body is being read back from the disk.
     var isFetching = false
 }
 
@@ -24,7 +24,8 @@ extension Channel {
         let bytes = UnsafeRawPointer(node.store.memory.bytes(of: entry.record))
         let shape = MessageRecord.shape(of: bytes)
 
-        // One reservation for method frame, header frame and the frame of a body that fits into one.
+        // Reserve buffer space once for the method frame, the header frame and, if the body fits into one frame, the
+        // body frame. Each frame has 8 bytes of framing.
         let tagBytes = consumer.encodedTag.count
         let keyBytes = MessageRecord.visibleKeyBytes(of: bytes, shape)
         let methodBytes = tagBytes &+ keyBytes &+ (4 + 9)
@@ -33,7 +34,7 @@ extension Channel {
         var frames = connection.outbound.append(size: methodBytes &+ shape.headerBytes &+ bodyFrameBytes &+ (8 + 8))
         beginFrame(&frames, .method, methodBytes)
         frames.write(BasicDeliver.id.rawValue, .big)
-        // A tag has at least its length byte.
+        // The base address is not nil, because an encoded tag contains at least its length byte.
         consumer.encodedTag.withUnsafeBytes { frames.write(from: $0.baseAddress.unsafelyUnwrapped, count: tagBytes) }
         frames.write(lastDeliveryTag, .big)
         frames.write(isRedelivered ? 1 as UInt8 : 0)
@@ -49,6 +50,7 @@ extension Channel {
         } else if shape.bodyBytes > 0 {
             sendBody(entry.record, shape)
         }
+        // Sending the body ends the channel if reading it from the disk fails.
         guard phase == .open else { return queue.requeue(entry) }
         node.noteDirty(connection)
         delivered(entry, from: queue, to: consumer, isAutomaticAck: consumer.isAutomaticAck, in: node)
@@ -99,7 +101,7 @@ extension Channel {
             node.statistics.messages.deliver &+= 1
             counters.deliver &+= 1
             consumer.unacked &+= 1
-            // The home of a relayed delivery applies the channel-wide prefetch to it.
+            // A relayed delivery counts against the channel-wide prefetch on the queue's home node, not here.
             if entry.relay == nil { channelUnacked &+= 1 }
         }
         node.noteDelivered(entry, of: queue)
@@ -214,7 +216,7 @@ extension Channel {
             }
             cursor.sent += count
         }
-        // If the disk failed at once, the channel has ended.
+        // A disk read above may have failed synchronously, which ends the channel and clears `sending`.
         guard sending != nil else { return true }
         let isDone = cursor.sent == cursor.shape.bodyBytes && connection.hasRoom
         if isDone {

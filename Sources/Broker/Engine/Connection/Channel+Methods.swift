@@ -185,7 +185,8 @@ extension Channel {
             guard known.queue.isDeleted else {
                 throw ProtocolException(.notAllowed, "attempt to reuse consumer tag '\(consume.consumerTag)'")
             }
-            // The client has learned of the queue's deletion before its consumer was cancelled.
+            // The tag may be reused, because the old consumer's queue is deleted. The client learned of the deletion
+            // before this channel cancelled that consumer, so cancel it now.
             queueDeleted(under: known)
         }
         let queue = try named(consume.queue)
@@ -200,12 +201,14 @@ extension Channel {
     private func receive(_ cancel: BasicCancel, isAfterPublish: Bool) {
         if let consumer = consumer(cancel.consumerTag) {
             if consumer.queue.relayed?.cancel(consumer) == true {
-                // Deliveries on their way must reach the client before the answer.
+                // The queue is on another node. Wait, because deliveries in flight must reach the client before
+                // `basic.cancel-ok`.
                 waiting = .request(.basicCancel(cancel), noWait: cancel.noWait)
                 return
             }
             if isAfterPublish, consumer.isInRotation, consumer.queue.classic?.isScheduled == true {
-                // The message may be for this consumer.
+                // The message just published on this channel may be due to this consumer, so let the queue deliver it
+                // before cancelling.
                 return ask(.cancel(queue: consumer.queue.name), for: .basicCancel(cancel), noWait: cancel.noWait)
             }
             stop(consumer)
@@ -213,7 +216,8 @@ extension Channel {
         if !cancel.noWait { connection.send(BasicCancelOK(consumerTag: cancel.consumerTag), on: number) }
     }
 
-    /// Tells the client that its consumer ended with its queue (RabbitMQ, "Consumer Cancel Notification").
+    /// Tells the client that its consumer was cancelled because the queue was deleted (RabbitMQ, "Consumer Cancel
+    /// Notification").
     func queueDeleted(under consumer: Consumer) {
         let hasStarted = self.consumer(consumer.tag) === consumer
         stop(consumer)

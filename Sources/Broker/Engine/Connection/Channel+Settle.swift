@@ -26,7 +26,8 @@ extension Channel {
         }
     }
 
-    /// Whether `settleAll` serves a `basic.recover`, which is not part of a transaction, and whether that is answered.
+    /// Whether `settleAll` runs for `basic.recover` (`answered`), for `basic.recover-async` (`silent`), or for neither.
+    /// A recover is never part of a transaction.
     enum Recovery {
         case none, answered, silent
     }
@@ -47,7 +48,8 @@ extension Channel {
             }
         }
         waiting = .settling(upTo: limit, settlement, recovering)
-        // If the channel ends before the next slice, the rest is settled without it.
+        // Remember the decision, so that the remaining deliveries are still settled if the channel ends before the next
+        // slice.
         if transaction == nil, recovering == .none { unacked.decided = (limit, settlement) }
         node.later(.settle(reference))
     }
@@ -61,8 +63,8 @@ extension Channel {
     }
 
     /// Notes that a settlement had no effect because the queue's leader was lost or has changed. The message is then
-    /// back in the queue, or gone. Only a commit must report this, and not for a message that was to be requeued
-    /// anyway.
+    /// back in the queue, or gone. This only matters to a commit in progress, which must report it unless the message
+    /// was to be requeued anyway.
     private func noteLost(_ settlement: Settlement) {
         if settlement != .requeue, case .ending(let end)? = waiting { end.noteIncomplete() }
     }

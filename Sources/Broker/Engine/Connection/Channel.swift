@@ -4,8 +4,9 @@ internal import WarrenJournal
 
 /// One channel of a connection: its requests, unfinished publishes and unacknowledged deliveries.
 ///
-/// A channel that waits for an answer — from the topology, from a queue, or for room to send a long body — is
-/// suspended: its later frames are held back in order while other channels go on.
+/// A channel is suspended while it waits for an answer from the topology or a queue, or for room to send a long body
+/// (one that does not fit into the outbound buffer at once). Its later frames are then held back in order, while other
+/// channels continue.
 final class Channel {
     let number: UInt16
     /// Distinguishes the channel from earlier ones with the same number.
@@ -23,6 +24,7 @@ final class Channel {
     @exclusivity(unchecked) private var unanswered = Deque<Method>()
     /// Answers that came while a long body was going out.
     private var heldAnswers = Deque<NodeAnswer>()
+    /// Incoming frames that are held back while the channel is suspended. The first `heldUsed` bytes have been handled.
     @exclusivity(unchecked) private var held = WireWriter(capacity: 64)
     @exclusivity(unchecked) private var heldUsed = 0
     private var isReplaying = false
@@ -31,17 +33,17 @@ final class Channel {
     var prefetch = 0
     /// Prefetch limit of all consumers together; 0 means no limit.
     var channelPrefetch = 0
-    /// Unacknowledged deliveries of all consumers together, without those of other nodes: each node applies
-    /// `channelPrefetch` to its own queues.
+    /// The number of unacknowledged deliveries of all consumers together. Deliveries from queues on other nodes do not
+    /// count, because each node applies `channelPrefetch` to its own queues.
     @exclusivity(unchecked) var channelUnacked = 0
     @exclusivity(unchecked) var unacked = Unacked()
     @exclusivity(unchecked) var lastDeliveryTag: UInt64 = 0
-    /// In the order in which they were started.
+    /// The active consumers, in the order in which they were started.
     private(set) var consumers = SlotList<Consumer>(\.channelPosition)
     private var consumersByTag = NameTable<Consumer>()
     /// Cancelled consumers that still have unacknowledged deliveries.
     var cancelledConsumers = SlotList<Consumer>(\.channelPosition)
-    /// Set while it consumes direct replies.
+    /// The queue that holds this channel's direct replies; nil unless the channel consumes them.
     var replyQueue: Queue?
     /// The queue that an empty queue name means (AMQP 0-9-1, `queue.bind`: "the last declared queue on the channel").
     var currentQueue = ""
@@ -58,17 +60,18 @@ final class Channel {
     private var heldReply: LateReply?
     /// A commit that waits until the long body of a returned message has gone out.
     var heldEnd: TransactionEnd?
-    /// Why the channel was closed. The client is told when a long body has gone out.
+    /// The `channel.close` to send once the long body that is going out is complete.
     private var heldClose: ChannelClose?
     @exclusivity(unchecked) var confirms = Confirms()
     @exclusivity(unchecked) var hasConfirmsToSend = false
     @exclusivity(unchecked) var assembly: PublishAssembly?
     @exclusivity(unchecked) var lastRoute: CachedRoute?
     @exclusivity(unchecked) var sending: BodyCursor?
-    /// Deliveries that came from a node which is gone, while a long body was going out. Their queues may be deleted
-    /// before they are sent, so they are kept here.
+    /// Deliveries from a node that has gone down, which wait until a long body has been sent. Each entry retains its
+    /// queue, because the queue may be deleted before the delivery is sent.
     var lastDeliveries: [(entry: QueueEntry, consumer: Consumer, queue: Queue)] = []
-    /// Consumers to cancel, because their queues were deleted while a long body was going out.
+    /// The tags of consumers whose queues were deleted while a long body was going out. The client is sent a
+    /// `basic.cancel` for each afterwards.
     var cancelNotices: [String] = []
     @exclusivity(unchecked) var currentMethod: MethodID?
 
@@ -115,23 +118,23 @@ final class Channel {
         sending == nil && phase == .open && connection.hasRoom && !connection.isCloseAsked
     }
 
-    /// Like `canTakeDelivery`, for a queue that delivers before this node's classic queues and must leave them some
-    /// room.
+    /// Like `canTakeDelivery`, but also requires the outbound buffer to hold less than `bytes`. It is for queues that
+    /// deliver before this node's classic queues and must leave room for them.
     func canTakeDelivery(below bytes: Int) -> Bool { connection.outbound.count < bytes && canTakeDelivery }
 
     /// Whether the channel has stopped sending, because its last content was cut off when the client asked to close.
     private(set) var isMuted = false
 
-    /// Whether it waits for an answer or holds frames back.
+    /// Whether the channel waits for an answer or holds frames back.
     var isBusy: Bool {
         guard phase == .open else { return false }
         return isAwaitingAnswer || holdsFrames
     }
 
-    /// Whether it has frames that it must still handle.
+    /// Whether the channel has held-back frames that it must still handle.
     var holdsFrames: Bool { phase == .open && heldUsed < held.count }
 
-    /// Whether an answer is to come.
+    /// Whether a request of this channel has not been answered yet.
     var isAwaitingAnswer: Bool { waiting != nil || !unanswered.isEmpty }
 
     /// Cuts off a long body and handles the frames that were held back, because the client has asked to close.
@@ -160,6 +163,7 @@ final class Channel {
 
     private func mayHandle(_ frame: ParsedFrame) -> Bool {
         guard !isSuspended else { return false }
+        // While replies to binds are pending, only further binds may be handled.
         guard !unanswered.isEmpty, phase == .open else { return true }
         guard frame.type == .method, let id = MethodID(payload: frame.payload) else { return false }
         return id == QueueBind.id || id == ExchangeBind.id
@@ -207,14 +211,14 @@ final class Channel {
 
     /// Handles the frames that were held back, until the channel is suspended again.
     func replay() {
-        // Handling a held frame may call this again. The outer call then goes on with the next frame.
+        // Handling a held frame may call `replay` recursively. The outer call then goes on with the next frame.
         guard !isReplaying else { return }
         isReplaying = true
         defer { isReplaying = false }
         while heldUsed < held.count, !isSuspended, phase != .ended {
             let rest = UnsafeRawBufferPointer(rebasing: held.bytes[heldUsed...])
             do throws(ProtocolException) {
-                // Held frames were whole and valid when they came; none can fail here.
+                // Parsing cannot fail, because the frames were complete and valid when they were held back.
                 guard let frame = try? FrameParser.next(rest, maxFrameSize: 0), mayHandle(frame) else { break }
                 guard let used = try handle(frame, rest) else { break }
                 heldUsed += used
@@ -246,8 +250,8 @@ final class Channel {
         heldUsed = held.count
     }
 
-    /// The memory held by work that only the client can finish, and the largest message in it. This covers held-back
-    /// frames, a partly received message and an open transaction.
+    /// The memory held by work that only the client can finish, and the size of the largest message in that work. This
+    /// covers held-back frames, a partly received message and an open transaction.
     var unfinished: (bytes: Int, largestMessage: Int) {
         let message = assembly?.heldBytes ?? 0
         let bytes = held.count - heldUsed + message
@@ -366,7 +370,7 @@ final class Channel {
                 if queue.mirroring != nil, !queue.isLocal, !entry.isRelayed,
                     case .request(.basicGet(let get), _)? = waiting
                 {
-                    // Another node leads the queue by now, and has the message: ask again.
+                    // Leadership has moved to another node, which now has the message, so repeat the `basic.get`.
                     queue.putBack(entry)
                     node.submit(
                         .get(queue: queue.name, noAck: get.noAck), from: .channel(reference),
@@ -418,7 +422,7 @@ final class Channel {
             classID: method?.classID ?? 0, methodID: method?.methodID ?? 0)
         // No other frame of the channel may come between those of a content (AMQP 0-9-1 §4.2.6).
         if sending == nil { sendClose(close) } else { heldClose = close }
-        // The connection may have waited for this channel before it closes.
+        // If the client has asked to close the connection, this channel may have been the last one delaying that.
         connection.checkQuiet()
     }
 
@@ -449,7 +453,7 @@ final class Channel {
         // A commit that has begun continues without its channel, so that it stays atomic.
         if let end = heldEnd { node.later(.endTransaction(end)) }
         heldEnd = nil
-        // Without messages there is nothing to roll back.
+        // Roll back the open transaction, unless it has no publishes to discard.
         if let transaction, !transaction.publishes.isEmpty {
             node.later(.endTransaction(TransactionEnd(transaction, isCommit: false, of: reference)))
         }

@@ -29,7 +29,7 @@ extension Connection {
         }
     }
 
-    /// Frames before `connection.open-ok`, and those that still come after a `connection.close`.
+    /// Handles frames that arrive before `connection.open-ok`, or after a `connection.close`.
     func receiveBeforeOpen(_ frame: ParsedFrame) throws(ProtocolException) -> Int {
         if phase == .closing || phase == .closed { return receiveWhileClosing(frame) }
         if frame.type == .heartbeat { return frame.byteCount }
@@ -96,8 +96,8 @@ extension Connection {
             case .connectionCloseOK:
                 close()
             case .connectionUpdateSecret:
-                // Credentials that do not expire need no refresh (RabbitMQ, "Access Control": update-secret is for
-                // back ends whose tokens do).
+                // Just acknowledge the method. It exists for authentication backends whose tokens expire (RabbitMQ,
+                // "Access Control"), and passwords here do not.
                 send(ConnectionUpdateSecretOK(), on: 0)
             default:
                 throw ProtocolException(.channelError, "unexpected method on channel 0")
@@ -177,7 +177,8 @@ extension Connection {
         case .awaitingProtocolHeader, .closing, .closed:
             close()
         case .awaitingStartOK:
-            // Other clients expect a closed socket instead (RabbitMQ, "Authentication Failure Notifications").
+            // Clients without this capability expect a closed socket instead (RabbitMQ, "Authentication Failure
+            // Notifications").
             if hasCapability("authentication_failure_close") { send(reason, on: 0) }
             close()
         case .awaitingTuneOK, .awaitingOpen, .open:
@@ -238,7 +239,7 @@ extension Connection {
             }
             return deadline
         }
-        // The deadline of a client that has asked to close may have passed.
+        // If the client has asked to close and `closeDeadline` has passed, complete the close now.
         checkQuiet()
         guard phase == .open else { return nil }
         let closing = closeDeadline.flatMap { $0 > now ? $0 : nil }
@@ -256,10 +257,10 @@ extension Connection {
             lastSent = now
             node.noteDirty(self)
         }
-        let next = min(
+        let nextHeartbeatCheck = min(
             lastSent.advanced(milliseconds: max(interval / 2, 1)),
             lastReceived.advanced(milliseconds: interval * 2))
-        return min(next, closing ?? next)
+        return min(nextHeartbeatCheck, closing ?? nextHeartbeatCheck)
     }
 }
 

@@ -1,7 +1,7 @@
 /// Names of connections and channels.
 extension Connection {
-    /// "CLIENT -> SERVER", each "ADDRESS:PORT", as in RabbitMQ. A client in this process is named by its peer name and
-    /// number.
+    /// The connection's name: "CLIENT -> SERVER", each "ADDRESS:PORT", as in RabbitMQ. A client in this process is
+    /// named by its peer name and number.
     var name: String { local.isEmpty ? "\(peer) #\(id.rawValue)" : "\(peer) -> \(local)" }
 
     /// The client's address.
@@ -26,6 +26,6 @@ extension Connection {
 }
 
 extension Channel {
-    /// Its connection's name and its number.
+    /// The channel's name: the connection's name followed by the channel number in parentheses.
     var name: String { "\(connection.name) (\(number))" }
 }

@@ -1,7 +1,8 @@
 internal import WarrenAMQP
 package import WarrenAuth
 
-/// One client connection: turns the client's bytes into answers, with handshake, heartbeats and channels.
+/// One client connection: it parses the client's bytes, produces the replies, and manages the handshake, heartbeats and
+/// channels.
 ///
 /// The owner of the socket (or the simulator) passes received bytes to `receive`, and sends the bytes of `withOutbound`
 /// after the node's tick. Nothing here blocks, reads a clock or touches a socket.
@@ -22,16 +23,16 @@ package final class Connection {
 
     @exclusivity(unchecked) var phase = Phase.awaitingProtocolHeader
     @exclusivity(unchecked) var outbound = WireWriter(capacity: 512)
-    /// Largest frame with its 8 bytes of framing, as negotiated. Before that, the minimum that every peer accepts
-    /// (AMQP 0-9-1 §4.2.3, frame-min-size).
+    /// The negotiated maximum frame size, including the 8 bytes of framing. Before negotiation, it is the minimum that
+    /// every peer accepts (AMQP 0-9-1 §4.2.3, frame-min-size).
     @exclusivity(unchecked) var frameMax = Limits.frameMin
     var channelMax = Limits.channelMax
     var user = ""
     /// The SASL mechanism that the client authenticated with.
     var mechanism = ""
-    /// The user's rights when they were last needed; see `rights`.
+    /// The cached value of `rights`.
     @exclusivity(unchecked) var knownRights: Rights?
-    /// What the connection adds to `Node.clientCounts`.
+    /// The numbers that this connection currently contributes to `Node.clientCounts`.
     var counted = (connections: 0, channels: 0)
     /// The error for a refused login, and when to send it.
     var refusal: (exception: ProtocolException, time: Instant)?
@@ -46,6 +47,7 @@ package final class Connection {
     var samples = CounterSamples(ByteCounters())
 
     private(set) var channels: [UInt16: Channel] = [:]
+    /// The channel that received the last frame, cached to avoid a dictionary lookup per frame.
     @exclusivity(unchecked) private var latest: Channel?
     private var openings: UInt64 = 0
 
@@ -58,9 +60,9 @@ package final class Connection {
 
     /// Whether the transport's buffer is full. Deliveries stop until it has room again.
     @exclusivity(unchecked) private var isTransportFull = false
-    /// In the node's list of connections with something to send.
+    /// Whether the connection is in the node's list of connections with something to send.
     @exclusivity(unchecked) var isDirty = false
-    /// Stopped reading because memory is short or because its channels hold too many frames back.
+    /// Whether reading has stopped because memory is short or because the channels hold too many frames back.
     var isReadingPaused = false
     /// Bytes of frames that its channels hold back.
     @exclusivity(unchecked) var heldBackBytes = 0
@@ -70,9 +72,10 @@ package final class Connection {
     @exclusivity(unchecked) private var memoryWindow: UInt64 = 0
     /// Whether reading has stopped because of a memory or disk alarm, and the client has been notified.
     private(set) var isBlocked = false
-    /// The method that closed the connection, for `connection.close`.
+    /// The method that caused a connection error. `connection.close` reports its class and method ids.
     var failingMethod: MethodID?
-    /// Consumers that wait for room in the outbound buffer. Above `stalledLimit`, cancelled ones are removed.
+    /// Consumers that wait for room in the outbound buffer. When the list grows beyond `stalledLimit`, cancelled
+    /// consumers are removed from it.
     private var stalled: [Consumer] = []
     private var stalledLimit = Limits.stalledConsumers
     /// Relays to other nodes whose queues the client uses, by node.
@@ -88,19 +91,19 @@ package final class Connection {
     var sendingBodies: [Channel] = []
     /// Channels with confirms to send at the end of the tick.
     var confirming: [Channel] = []
-    /// The client has asked to close. Its earlier requests are still carried out.
+    /// Whether the client has sent `connection.close`. Its earlier requests are still carried out.
     @exclusivity(unchecked) private(set) var isCloseAsked = false
     /// The time at which the connection closes even if channels are still waiting for answers, which may never come.
     private(set) var closeDeadline: Instant?
-    /// How many more `connection.close` are answered after the first. Some clients send one from each of their threads,
-    /// and RabbitMQ answers them all.
+    /// How many more repeated `connection.close` methods will be answered. Some clients send one from each of their
+    /// threads, and RabbitMQ answers them all.
     var closesLeft = 0
-    /// Moves this connection's bytes. The node does not keep it alive.
+    /// Moves this connection's bytes. The reference is weak, so the transport's owner must retain it.
     package weak var transport: (any Transport)?
 
     enum Phase {
         case awaitingProtocolHeader, awaitingStartOK, awaitingTuneOK, awaitingOpen, open
-        /// `connection.close` was sent; only its answer counts.
+        /// `connection.close` was sent; frames other than `connection.close-ok` and `connection.close` are ignored.
         case closing
         /// Nothing more will be read; what is in `outbound` should still go out.
         case closed
@@ -251,7 +254,8 @@ package final class Connection {
         consumer.isStalled = true
         stalled.append(consumer)
         guard stalled.count > stalledLimit else { return }
-        // A client that reads nothing may go on starting and cancelling consumers.
+        // Remove cancelled consumers, or a client that keeps starting and cancelling consumers without reading would
+        // grow the list forever.
         stalled.removeAll { $0.isCancelled }
         stalledLimit = max(Limits.stalledConsumers, 2 * stalled.count)
     }
@@ -265,7 +269,7 @@ package final class Connection {
         node.noteDirty(self)
     }
 
-    /// Its relays in the order of their homes.
+    /// The connection's relays, sorted by the node that they lead to.
     var sortedRelays: [Relay] { relays.values.sorted { $0.home < $1.home } }
 
     /// Lets consumers that waited for room take their turns again.
@@ -277,7 +281,8 @@ package final class Connection {
             for relay in waiting.dropFirst() + waiting.prefix(1) where !relay.isOver { relay.resume() }
         }
         guard !stalled.isEmpty, hasRoom else { return }
-        // Those that got nothing come first, or the same ones would fill the buffer every time.
+        // Consumers that got no delivery last time go first. Otherwise the same consumers would fill the buffer every
+        // time.
         let waiting = stalled.filter { !$0.wasServed } + stalled.filter(\.wasServed)
         stalled.removeAll(keepingCapacity: true)
         for consumer in waiting {
@@ -368,10 +373,10 @@ package final class Connection {
         return all
     }
 
-    /// Memory of buffers and of what channels hold, in bytes; for tests.
+    /// The same as `residentBytes`; for tests.
     var memory: Int { residentBytes }
 
-    /// Memory of buffers and of what channels hold, for the node's limit.
+    /// The bytes that the connection's buffers, channels and relays use. They count towards the node's memory limit.
     var residentBytes: Int {
         outbound.count + (transport?.unsentBytes ?? 0) + stalled.reduce(0) { $0 + $1.waitingBytes }
             + channels.values.reduce(0) { $0 + $1.residentBytes }  // order-free: a sum
@@ -385,7 +390,7 @@ package protocol Transport: AnyObject {
     /// `wantsReading`.
     func update(_ connection: Connection)
 
-    /// Bytes that it has taken from the connection and not sent yet, because the client is not reading.
+    /// Bytes that the transport has taken from the connection and not sent yet, because the client is not reading.
     var unsentBytes: Int { get }
 }
 
@@ -397,7 +402,7 @@ extension Transport {
 // MARK: Reading
 
 extension Connection {
-    /// Whether the client has published all that it may until the node's next memory check.
+    /// Whether the client has used up its publishing allowance, which is renewed at the node's next memory check.
     @inline(__always)
     func hasPublishedItsShare(in node: Node) -> Bool {
         if memoryWindow != node.alarms.memoryWindow {
@@ -455,9 +460,10 @@ extension Connection {
         node.noteDirty(self)
     }
 
-    /// Reads again once there is room. Channels handle the frames that they held back.
+    /// Resumes reading once the node has room for publishes again, and lets the channels handle their held-back frames.
     func memoryIsFree() {
-        // Another channel may have resumed reading meanwhile: held-back publishes still wait for this.
+        // Do not return early if reading has already resumed: a channel may have resumed it, while held-back publishes
+        // still wait for the replay below.
         if isReadingPaused {
             isReadingPaused = false
             // Nothing was read meanwhile, so the client does not count as silent.

@@ -17,16 +17,16 @@ final class Consumer: Ranked {
     @exclusivity(unchecked) var unacked = 0
     /// The consumer's number in a quorum queue; 0 in a classic queue.
     var subscription: UInt64 = 0
-    /// In its classic queue's `ConsumerRotation`.
+    /// Whether the consumer is in its classic queue's `ConsumerRotation`.
     @exclusivity(unchecked) var isInRotation = false
     @exclusivity(unchecked) var isCancelled = false
-    /// In its connection's list of consumers that wait for room.
+    /// Whether the consumer is in its connection's list of consumers that wait for room.
     @exclusivity(unchecked) var isStalled = false
     /// Whether it has received a delivery since it last waited for room.
     @exclusivity(unchecked) var wasServed = false
     /// The tag of its last delivery from a classic queue on this node; 0 before the first.
     @exclusivity(unchecked) var lastTag: UInt64 = 0
-    /// Its places in the lists of its queue and of its channel.
+    /// The consumer's positions in the consumer lists of its queue and of its channel.
     var queuePosition = 0
     var channelPosition = 0
 
@@ -50,9 +50,9 @@ final class Consumer: Ranked {
         return quorum.subscriptions[subscription]?.pendingBytes ?? 0
     }
 
-    /// Whether the prefetch limits of the consumer and its channel allow another delivery. Automatic acks use up no
-    /// credit, but wait while the channel has none, as in RabbitMQ. Direct replies do not wait: a worker may need one
-    /// before it can acknowledge its job.
+    /// Whether the prefetch limits of the consumer and its channel allow another delivery. As in RabbitMQ, a consumer
+    /// with automatic acks uses no credit, but still waits while the channel has none. A consumer of direct replies
+    /// does not wait, because a worker may need a reply before it can acknowledge its job.
     @inline(__always)
     func hasCredit(on channel: Channel) -> Bool {
         guard prefetch == 0 || unacked < prefetch else { return false }

@@ -38,14 +38,15 @@ struct ReplyAddress: Equatable {
         self.init(String(decoding: key, as: UTF8.self))
     }
 
-    /// What the server of a request sees as `reply_to`.
+    /// The address as text, which an RPC server sees in a request's `reply_to` property.
     var name: String { "\(Self.prefix)\(node).\(String(id, radix: 36))" }
 }
 
 /// Requests and replies without a declared queue (RabbitMQ, "Direct Reply-to").
 ///
-/// Replies wait in a reply queue until the channel has room. Only its node knows that queue: it is in no list, in no
-/// virtual host's table and not in the metadata, and it ends with its consumer. Other nodes reach it over a relay.
+/// Replies wait in a hidden reply queue until the channel has room. Only the channel's node knows that queue: it
+/// appears in no queue list, virtual host or cluster metadata. The queue is deleted when its consumer ends. Other nodes
+/// reach it over a relay.
 extension Channel {
     /// Starts the consumer of `DirectReplyTo.name`.
     func consumeReplies(_ consume: BasicConsume) throws(ProtocolException) {
@@ -60,8 +61,8 @@ extension Channel {
 }
 
 extension Node {
-    /// Gives a message to the channels at the addresses of its route, or to their nodes. The caller keeps its reference
-    /// to the record.
+    /// Delivers a published message to each reply address in its route, or forwards it to that address's node. The
+    /// caller keeps its reference to the record.
     func deliverReplies(of publish: Publish) {
         guard let record = publish.message.record else { return }
         for address in publish.route.replies {
@@ -74,11 +75,11 @@ extension Node {
         }
     }
 
-    /// The consumer of a reply queue has ended.
+    /// Deletes a reply queue after its consumer has ended.
     func endReplies(to queue: Queue) {
         waitingReplies.forget(queue)
         _ = retire(queue)
-        // Relays of other nodes have cached routes to the queue.
+        // Relays from other nodes may have cached routes to the queue, which must not be used again.
         topology.invalidateRoutes()
     }
 

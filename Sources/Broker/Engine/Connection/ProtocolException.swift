@@ -4,7 +4,7 @@ internal import WarrenAMQP
 /// connection closes follows from the code (AMQP 0-9-1 §1.2; RabbitMQ's deviations in `rabbit_misc`).
 struct ProtocolException: Error {
     let code: ReplyCode
-    /// Text after "NAME - ".
+    /// The part of the reply text that follows the code's name, such as "no queue 'q' in vhost '/'".
     let explanation: String
 
     init(_ code: ReplyCode, _ explanation: String) {

@@ -15,7 +15,7 @@ struct UnackedDelivery: BitwiseCopyable {
         case held
         /// Settled in a transaction that is not committed.
         case pending
-        /// Settled for good.
+        /// Finally settled, so that no rollback can undo it.
         case settled
     }
 }
@@ -23,7 +23,7 @@ struct UnackedDelivery: BitwiseCopyable {
 /// A channel's unacknowledged deliveries by their tags.
 ///
 /// A delivery is stored in block `tag / 128`, slot `tag % 128`. A block is freed when its last delivery is settled, so
-/// one old delivery keeps only its own block alive. No operation moves entries.
+/// one old delivery keeps only its own block allocated. No operation moves entries.
 struct Unacked: ~Copyable {
     private struct Block {
         let number: UInt64
@@ -43,13 +43,15 @@ struct Unacked: ~Copyable {
     /// The blocks by ascending number. Those before `first` have been freed.
     private var blocks: ContiguousArray<Block> = []
     private var first = 0
+    /// The number of freed blocks that are still in `blocks`.
     private var dead = 0
+    /// The storage of a freed block, kept for the next new block.
     private var spare: UnsafeMutablePointer<UnackedDelivery>?
     /// No delivery up to this tag is held, so the search for the next held one begins after it.
     private var heldAfter: UInt64 = 0
-    /// Deliveries not settled for good.
+    /// The number of deliveries that are held, or pending in a transaction.
     private(set) var count = 0
-    /// What the client has decided about all held deliveries up to a tag, as long as that is being carried out.
+    /// A settlement of all held deliveries up to a tag (`multiple`), while it is being applied over several ticks.
     var decided: (upTo: UInt64, settlement: Settlement)?
 
     deinit {
@@ -59,8 +61,8 @@ struct Unacked: ~Copyable {
 
     /// Memory held, in bytes.
     var residentBytes: Int {
-        let live = blocks.count - dead + (spare == nil ? 0 : 1)
-        return live * Self.slotCount * MemoryLayout<UnackedDelivery>.stride
+        let allocatedBlocks = blocks.count - dead + (spare == nil ? 0 : 1)
+        return allocatedBlocks * Self.slotCount * MemoryLayout<UnackedDelivery>.stride
             + blocks.count * MemoryLayout<Block>.stride
     }
 
@@ -106,24 +108,24 @@ struct Unacked: ~Copyable {
         heldAfter = min(heldAfter, tag - 1)
     }
 
-    /// Visits about `limit` unsettled deliveries after a tag, and changes the entries for which `change` returns
-    /// something. Returns the tag to continue after, or nil at the end.
+    /// Calls `change` for about `limit` unsettled deliveries after `tag`, and replaces a delivery's entry with the
+    /// result unless that is nil. Returns the tag to continue after, or nil at the end.
     func update(
         after tag: UInt64, limit: Int, _ change: (UnackedDelivery, Queue) -> QueueEntry?
     ) -> UInt64? {
-        var left = limit
+        var budget = limit
         var block = max(first, lowerBound((tag + 1) >> Self.shift))
         while block < blocks.count {
-            guard left > 0 else { return (blocks[block].number << Self.shift) - 1 }
+            guard budget > 0 else { return (blocks[block].number << Self.shift) - 1 }
             if let slots = blocks[block].slots {
                 for slot in 0..<Self.slotCount where blocks[block].bits[slot >> 6] & 1 << UInt64(slot & 63) != 0 {
                     guard slots[slot].tag > tag else { continue }
                     let queue = slots[slot].queue.takeUnretainedValue()
                     if let changed = change(slots[slot], queue) { slots[slot].entry = changed }
                 }
-                left -= Self.slotCount
+                budget -= Self.slotCount
             } else {
-                left -= 1
+                budget -= 1
             }
             block += 1
         }
@@ -135,7 +137,8 @@ struct Unacked: ~Copyable {
         place(of: tag).flatMap { blocks[$0.block].slots?[$0.slot].entry }
     }
 
-    /// Changes an unsettled delivery's entry. Returns whether there is one and `change` returned something.
+    /// Replaces an unsettled delivery's entry with the result of `change`. Returns false if there is no such delivery
+    /// or `change` returns nil.
     func update(_ tag: UInt64, _ change: (QueueEntry) -> QueueEntry?) -> Bool {
         guard let (block, slot) = place(of: tag), let slots = blocks[block].slots,
             let changed = change(slots[slot].entry)
@@ -202,7 +205,7 @@ struct Unacked: ~Copyable {
     private func place(of tag: UInt64) -> (block: Int, slot: Int)? {
         guard first < blocks.count else { return nil }
         let number = tag >> Self.shift
-        // Without gaps between the blocks the distance gives the index.
+        // If the block numbers are consecutive, the index follows from the number. Otherwise, use a binary search.
         var index = first
         let firstNumber = blocks[first].number
         guard number >= firstNumber else { return nil }
@@ -217,7 +220,8 @@ struct Unacked: ~Copyable {
         return (index, slot)
     }
 
-    /// The oldest unsettled delivery. The first block is never freed while there are deliveries.
+    /// The position of the oldest unsettled delivery. It is in the block at `first`, because `first` skips freed
+    /// blocks.
     private var oldestPlace: (block: Int, slot: Int)? {
         guard count > 0 else { return nil }
         let bits = blocks[first].bits

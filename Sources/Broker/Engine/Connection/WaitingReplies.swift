@@ -2,8 +2,9 @@ internal import WarrenJournal
 
 /// Bounds the memory of the direct replies that wait on a node.
 ///
-/// Replies are never paged to disk, so clients that do not read theirs would end up blocking all publishers. Above
-/// `Limits.repliesPart` the node drops replies, starting with the client that has been behind the longest.
+/// Replies are never paged to disk, so clients that do not read theirs would end up blocking all publishers. When
+/// replies exceed their share of the memory limit (`Limits.repliesPart`), the node drops replies, starting with the
+/// client that has been behind the longest.
 final class WaitingReplies {
     /// Unowned: the node outlives everything it owns.
     private unowned(unsafe) let node: Node
@@ -17,16 +18,17 @@ final class WaitingReplies {
 
     private var maxBytes: Int { node.configuration.memoryLimit / Limits.repliesPart }
 
-    /// The reply queues that have replies, the one that has been behind for the longest time first.
+    /// The non-empty reply queues, starting with the queue whose client has been behind the longest.
     var queues: [Queue] {
         // order-free: sorted below
         let behind = behindSince.filter { node.queue(id: $0.key)?.readyCount ?? 0 > 0 }
         return behind.sorted { ($0.value, $0.key) < ($1.value, $1.key) }.compactMap { node.queue(id: $0.key) }
     }
 
-    /// Appends a reply to a queue on this node, with a reference of its own to the record.
+    /// Appends a reply to a queue on this node, and retains the reply's record.
     func append(_ record: RecordPosition, to queue: Queue) {
-        // The entry counts all memory of the reply as its body: a reply may have large properties, or no body at all.
+        // Store the reply's whole size as the entry's `bodyBytes`, because a reply may have large properties and no
+        // body.
         let shape = node.store.shape(of: record)
         let bytes = shape.bodyOffset + shape.bodyBytes + MemoryLayout<QueueEntry>.stride
         if queue.readyCount == 0 { behindSince[queue.id] = node.now }
@@ -45,7 +47,7 @@ final class WaitingReplies {
     private func dropSome() -> Bool {
         let waiting = queues.compactMap(\.classic)
         var budget = Limits.sliceEntries
-        // A client that reads gets its reply, however large that is.
+        // Deliver before dropping, so that a client that is reading gets its reply, however large it is.
         for classic in waiting where budget > 0 { classic.deliverWaiting(budget: &budget) }
         bytesAtMost = waiting.reduce(0) { $0 + $1.readyBytes }
         let target = maxBytes - maxBytes / 8

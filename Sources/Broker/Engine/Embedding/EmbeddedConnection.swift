@@ -3,8 +3,8 @@ internal import WarrenAMQP
 /// A connection to a node in the same process, without a socket.
 ///
 /// It speaks AMQP to the node like any client, so that an embedded program gets the same semantics as a remote one:
-/// confirms, prefetch, redelivery after it disconnects. It closes when it is released, once its consumers' sequences
-/// have ended.
+/// confirms, prefetch, redelivery after it disconnects. The connection closes when it is deallocated. Each sequence
+/// that `consume` returns retains it until that sequence ends.
 ///
 /// ```swift
 /// let connection = try await EmbeddedConnection.open(on: broker.loop)
@@ -41,7 +41,8 @@ public final class EmbeddedConnection: Sendable {
         return connection
     }
 
-    /// Declares a queue, durable unless told otherwise. Declaring the same again is fine.
+    /// Declares a queue, durable unless told otherwise. Declaring an existing queue with the same settings has no
+    /// effect.
     /// - Throws: `BrokerError` if the broker refuses or has stopped.
     public func declareQueue(
         _ name: String, durable: Bool = true, exclusive: Bool = false, autoDelete: Bool = false
@@ -78,7 +79,7 @@ public final class EmbeddedConnection: Sendable {
         _ queue: String, prefetch: UInt16 = 100
     ) async throws(BrokerError) -> AsyncThrowingStream<EmbeddedDelivery, any Error> {
         let (stream, continuation) = AsyncThrowingStream.makeStream(of: EmbeddedDelivery.self)
-        // The sequence keeps its connection alive until it ends.
+        // Capture `self`, so that the sequence retains the connection until the sequence ends.
         continuation.onTermination = { [self] _ in withExtendedLifetime(self) {} }
         try await call(naming: queue) { [wire, loop] _, completed in
             wire.consume(queue, prefetch: max(prefetch, 1), loop: loop, continuation, completed)

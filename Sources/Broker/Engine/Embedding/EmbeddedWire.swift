@@ -12,12 +12,13 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
     private var connection: Connection?
     private var connecting: Completion?
     private var credentials = (user: "", password: "")
-    /// Calls answered by the next reply on the channel, oldest first.
+    /// The calls that wait for a reply on the channel, oldest first.
     private var calls: [Completion] = []
     private var publishes: [UInt64: Completion] = [:]
     private var lastPublish: UInt64 = 0
     private var firstUnconfirmed: UInt64 = 1
-    /// Returned publishes, by the number in their message-id. They fail when the confirm after the return arrives.
+    /// The sequence numbers of returned publishes, read from their message-id. Each of these publishes fails when its
+    /// confirm arrives.
     private var returned: Set<UInt64> = []
     private var consumers: [String: (any NodeLoop, AsyncThrowingStream<EmbeddedDelivery, any Error>.Continuation)] = [:]
     /// Consumers that wait for `basic.consume-ok`, oldest first.
@@ -77,7 +78,8 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
         }
     }
 
-    /// Starts a consumer. The prefetch limit is sent with it: another call may set its own in between.
+    /// Starts a consumer. `basic.qos` is sent right before `basic.consume`, so that no other call can change the
+    /// prefetch limit in between.
     func consume(
         _ queue: String, prefetch: UInt16, loop: any NodeLoop,
         _ continuation: AsyncThrowingStream<EmbeddedDelivery, any Error>.Continuation,
@@ -119,7 +121,7 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
             if received.isEmpty { break }
             received.withUnsafeBytes { bytes in
                 var rest = bytes
-                // The node's own frames are whole and valid.
+                // Parse errors can be ignored, because the node writes only complete and valid frames.
                 while let frame = try? FrameParser.next(rest, maxFrameSize: 0) {
                     receive(frame)
                     rest = UnsafeRawBufferPointer(rebasing: rest[frame.byteCount...])
@@ -127,6 +129,7 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
             }
         }
         if connection.isFinished { ended(.stopped) }
+        // Offer the node the bytes that it did not take earlier.
         if connection.wantsReading, !pending.isEmpty { write { _ in } }
     }
 

@@ -9,12 +9,12 @@ final class ChangeSequence {
         case request(NodeRequest, vhost: String)
     }
 
-    /// The remaining steps, by stage. A slice never spans two stages, because in a cluster a request is checked before
-    /// the earlier ones of its slice have been applied.
+    /// The remaining steps, by stage. A slice never spans two stages, because a step cannot depend on another step of
+    /// its slice: a cluster validates each request before the earlier ones have been applied.
     private var stages: ArraySlice<ArraySlice<Step>>
-    /// The user who asks, for the log.
+    /// The user who requested the changes, for the log.
     private let user: String?
-    /// The request of the control plane that gets the answer.
+    /// The id of the control plane's request, which is answered when the sequence ends.
     private let request: UInt64
     /// The id of the import, until the nodes have been told that it has ended.
     private var importID: ImportID?
@@ -22,8 +22,8 @@ final class ChangeSequence {
     private var remindAt = Instant(nanoseconds: 0)
     private var result = NodeAnswer.done
 
-    /// Begins the sequence, and calls `completed` on the loop with `.done` or the first failure. During an import all
-    /// nodes hold their queues' limits back; see `Node.areLimitsFinal`.
+    /// Begins the sequence, and calls `completed` on the loop with `.done` or the first failure. During an import, no
+    /// node enforces its queues' limits; see `Node.areLimitsFinal`.
     static func run(
         _ stages: [[Step]], isImport: Bool = false, by user: String? = nil, in node: Node,
         completed: @escaping (NodeAnswer) -> Void
@@ -40,7 +40,7 @@ final class ChangeSequence {
     }
 
     private func proceed(in node: Node) {
-        // A node that stops has answered already.
+        // A node that is shutting down has already answered the request.
         guard !node.isShuttingDown else { return }
         guard let slice = nextSlice(in: node) else { return node.answerControl(request, result) }
         var waiting = slice.count

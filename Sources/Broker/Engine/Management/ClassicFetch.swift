@@ -4,7 +4,8 @@ internal import WarrenManagementModel
 
 /// Reads messages from the head of a classic queue for the management API, one slice per tick.
 final class ClassicFetch {
-    /// What each message counts towards a slice besides its body, so that empty messages also end a slice.
+    /// The bytes that each message uses of a slice's budget in addition to its body, so that a run of empty messages
+    /// also exhausts the budget.
     private static let messageOverheadBytes = 256
 
     private let queue: Queue
@@ -28,7 +29,8 @@ final class ClassicFetch {
     func begin(
         in node: Node, _ completed: @escaping (Result<[FetchedMessage], ProtocolException>) -> Void
     ) {
-        // A client's `get` counts as use of the queue, and its answer waits until the first message can be taken.
+        // Start with an ordinary `get` and put its message back. The `get` marks the queue as used, and is only
+        // answered once the first message can be taken.
         node.request(.get(queue: queue.name, noAck: false), in: queue.virtualHost.name) { [self] answer in
             switch answer {
             case .got(let first, let source):
@@ -48,15 +50,15 @@ final class ClassicFetch {
 
     /// Reads one slice; returns whether all messages have been read and settled.
     func fetchSome(in node: Node) -> Bool {
-        var bytes = Limits.outboundBytesPerTick
-        // After a disk failure or during shutdown, pending reads never complete. Another node may lead the queue by
-        // now.
-        let isOver = node.store.failure != nil || node.isShuttingDown || queue.isDeleted || !queue.isLocal
-        while !isOver, messages.count < count, fetchedBytes < Limits.fetchedBodyBytes {
+        var sliceBytesLeft = Limits.outboundBytesPerTick
+        // Stop early after a disk failure or during shutdown, because pending reads would never complete. Also stop if
+        // the queue was deleted or another node now leads it.
+        let mustStop = node.store.failure != nil || node.isShuttingDown || queue.isDeleted || !queue.isLocal
+        while !mustStop, messages.count < count, fetchedBytes < Limits.fetchedBodyBytes {
             guard let entry = classic.popFirst() else {
-                // The next message is still being read back from the journal, or the slice was used up on expired
-                // messages. Do not wait for the synchronisation of a new mirror, which may itself be waiting for the
-                // messages held here.
+                // If messages are ready, try again in the next tick: the next one is still being read from the journal,
+                // or expired messages used up the slice. But do not wait for a new mirror to synchronise, because that
+                // may itself be waiting for the messages held here.
                 if classic.readyCount > 0, !classic.isHeldBack { return false }
                 break
             }
@@ -81,11 +83,12 @@ final class ClassicFetch {
                 node.statistics.messages.get &+= 1
                 node.noteDelivered(entry, of: queue)
                 taken.append(entry)
-                // A mirror that joins before the message is put back lacks it, and must know that.
+                // Count the message as taken, so that a mirror that joins before it is put back knows that it lacks a
+                // message.
                 queue.pendingGets += 1
             }
-            bytes -= message.payload.count + Self.messageOverheadBytes
-            if bytes <= 0 { return false }
+            sliceBytesLeft -= message.payload.count + Self.messageOverheadBytes
+            if sliceBytesLeft <= 0 { return false }
         }
         queue.pendingGets -= taken.count
         for entry in taken { queue.requeue(entry) }

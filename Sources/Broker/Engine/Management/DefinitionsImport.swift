@@ -11,11 +11,11 @@ struct DefinitionsImport {
     /// The exchanges and queues that a vhost has, or will have.
     private struct Contents {
         var exchanges = NameTable<ExchangeKind>()
-        /// Whether each queue is exclusive.
+        /// The queues by name. The value says whether the queue is exclusive.
         var queues = NameTable<Bool>()
         /// The queues from before the import, which may have messages.
         var present: [QueueInfo] = []
-        /// The limit of queues and the default type that apply while the queues are declared.
+        /// The vhost's queue limit and default queue type, as they apply while the import declares its queues.
         var queueLimit: Int?
         var isQuorumByDefault = false
     }
@@ -24,13 +24,14 @@ struct DefinitionsImport {
     private enum Phase {
         /// Before the declarations, because the policy cannot lose any message, and new queues need it from the start.
         case early
-        /// After the bindings, because it may send messages along them.
+        /// After the bindings, because the policy may route messages through them.
         case late
-        /// After the other policies, because it stops matching queues that those may take over.
+        /// After the other policies, because this policy stops matching some queues, and another policy may take those
+        /// over.
         case last
     }
 
-    /// Users, vhosts, permissions and parameters.
+    /// The changes that are applied first: users, vhosts, permissions and parameters.
     private var first: [TopologyChange] = []
     /// Policies and operator policies.
     private var policies: [(change: TopologyChange, policy: Policy, phase: Phase)] = []
@@ -80,8 +81,8 @@ struct DefinitionsImport {
     }
 
     /// The steps in the order that risks least if the import is cut short. A policy comes after the exchanges that it
-    /// may send messages to, and after the policies that override it. Operator policies only lower limits, so they
-    /// follow.
+    /// may send messages to, and after the policies that override it. Operator policies only lower limits, so they come
+    /// after ordinary policies.
     var stages: [[Step]] {
         let sorted = policies.sorted { one, other in
             switch (one.change, other.change) {
@@ -98,21 +99,23 @@ struct DefinitionsImport {
         return before + [declarations, bindings] + after
     }
 
-    /// Whether an exchange of this name belongs to the broker.
+    /// Whether the name is reserved for a built-in exchange.
     static func isReserved(_ name: String) -> Bool { name.isEmpty || name.hasPrefix("amq.") }
 
-    /// Whether a broker has named this queue for one client. An import skips it, as RabbitMQ's does.
+    /// Whether the queue has a name that a broker generated. An import skips such queues, as in RabbitMQ.
     private static func isServerNamed(_ queue: String) -> Bool { queue.hasPrefix("amq.") }
 
     // MARK: Settings
 
     private mutating func addSettings(of definitions: BrokerDefinitions, to copy: SettingsCopy) throws(EndpointError) {
         var settings = target == nil ? Self.settings(of: definitions) : []
-        // Configured users are not stored. A stored copy would remain an administrator that no list shows.
+        // Skip the users that the broker was started with, because they are never stored. A stored copy would be hidden
+        // from all lists, yet would remain an administrator.
         settings.removeAll { copy.isOfConfiguredUser($0.id) }
-        let own = VirtualHost(name: "").sortedExchanges
+        // A vhost that the import creates starts with the built-in exchanges.
+        let builtInExchanges = VirtualHost(name: "").sortedExchanges
         for vhost in settings.vhosts where vhosts[vhost.name] == nil {
-            for exchange in own {
+            for exchange in builtInExchanges {
                 vhosts[vhost.name, default: Contents()].exchanges[exchange.name] = exchange.settings.kind
             }
         }
@@ -134,7 +137,8 @@ struct DefinitionsImport {
 
     /// The settings that only the definitions of a whole broker have.
     private static func settings(of definitions: BrokerDefinitions) -> [Setting] {
-        // Before 3.6 RabbitMQ had only MD5, and did not name it (RabbitMQ, "Credentials and Passwords").
+        // Before 3.6, RabbitMQ hashed all passwords with MD5, and its definitions did not name the algorithm (RabbitMQ,
+        // "Credentials and Passwords").
         let version = definitions.rabbitVersion?.split(separator: ".").compactMap { Int($0) } ?? []
         let isMD5 = version.count >= 2 && version.lexicographicallyPrecedes([3, 6])
         var settings: [Setting] = []
@@ -168,6 +172,7 @@ struct DefinitionsImport {
         add(.setPolicy(virtualHost: info.vhost, checked), of: checked, in: info.vhost)
     }
 
+    /// Adds the change that sets a policy, and chooses its `Phase` by how the policy affects the existing queues.
     private mutating func add(_ change: TopologyChange, of policy: Policy, in vhost: String) {
         let present = vhosts[vhost]?.present ?? []
         var budget = Pattern.Budget()
@@ -249,7 +254,8 @@ struct DefinitionsImport {
             if vhosts[vhost]?.exchanges[name] == nil { throw .notFound(EmbeddedEndpoint.title(exchange: name, vhost)) }
         case .queue(let name):
             guard let isExclusive = vhosts[vhost]?.queues[name] else {
-                // RabbitMQ fails here, and so refuses its own export (findings/definitions-bind-skipped-queue.sh).
+                // Skip the binding of a skipped server-named queue. RabbitMQ fails here instead, and so cannot import
+                // its own export (findings/definitions-bind-skipped-queue.sh).
                 if Self.isServerNamed(name) { return }
                 throw .notFound(EmbeddedEndpoint.title(queue: name, vhost))
             }

@@ -45,6 +45,7 @@ extension EmbeddedEndpoint {
     package func deleteExchange(vhost: String, name: String, ifUnused: Bool) async throws(EndpointError) {
         let resource = Self.title(exchange: name, vhost)
         try Self.check(name: name, of: resource)
+        // A passive declaration throws if the exchange does not exist.
         _ = try await carryOut(
             .declareExchange(name: name, type: "", settings: ExchangeFlags(), passive: true), in: vhost,
             about: resource)
@@ -148,7 +149,7 @@ extension EmbeddedEndpoint {
 }
 
 extension Binding {
-    /// The binding as the management API describes it.
+    /// Converts a binding from the management API's description.
     init(_ info: BindingInfo, about resource: String) throws(EndpointError) {
         self.init(
             destination: info.destinationType == .queue ? .queue(info.destination) : .exchange(info.destination),

@@ -66,8 +66,8 @@ extension EmbeddedEndpoint: Authorizing {
     ) async throws(EndpointError) -> ProtocolException? {
         guard let user = account?.user.name else { return nil }
         let found: Result<ProtocolException?, EndpointError> = try await ask { node, reply in
-            // This node's permissions may be out of date, and the request could still be forwarded to a node that is
-            // serving.
+            // Refuse if this node is not serving clients. Its permissions may be out of date, and a request that they
+            // wrongly allow could still be forwarded to a node that is serving.
             guard node.isServing else {
                 return reply(
                     .failure(

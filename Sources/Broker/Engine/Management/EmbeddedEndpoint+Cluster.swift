@@ -2,9 +2,9 @@ internal import WarrenManagementModel
 
 /// Combines the answers of several nodes into one.
 extension EmbeddedEndpoint {
-    /// Asks all nodes that know the cluster's objects in parallel, or the single node. Returns the answers in the order
-    /// of the nodes; a node that stops meanwhile is left out. With `evenStarting`, nodes that are still starting are
-    /// asked too, which suits only questions about the nodes themselves.
+    /// Runs `work` in parallel on all nodes whose metadata has caught up, or on the only node outside a cluster.
+    /// Returns the answers in the order of the nodes; a node that stops meanwhile is left out. With `evenStarting`,
+    /// nodes that are still starting are asked too, which suits only questions about the nodes themselves.
     func askAll<Value: Sendable>(
         evenStarting: Bool = false,
         _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
@@ -60,8 +60,8 @@ extension EmbeddedEndpoint {
         let resource = Self.title(queue: queue, vhost)
         guard let known = found ?? nil else { throw .notFound(resource) }
         // A node that is not a member of the queue does not know its leader.
-        let led = known.name == nil ? try await quorumQueue(QueueID(vhost: vhost, name: queue))?.leader : nil
-        guard let name = known.name ?? led else { return nil }
+        let reportedLeader = known.name == nil ? try await quorumQueue(QueueID(vhost: vhost, name: queue))?.leader : nil
+        guard let name = known.name ?? reportedLeader else { return nil }
         if let loop = reachableLoop(of: name) { return loop }
         if known.isQuorum { throw .refused(resource, reason: "its leader's node '\(name)' is down or inaccessible") }
         throw .refused(
@@ -71,7 +71,7 @@ extension EmbeddedEndpoint {
 
     // MARK: Lists
 
-    /// A queue whose contents no reachable node knows.
+    /// The description to return for a queue whose contents no reachable node knows.
     static func placeholder(_ info: QueueInfo, isUp: Bool) -> QueueInfo {
         var info = info
         info.state = isUp ? nil : "down"
@@ -167,14 +167,14 @@ extension EmbeddedEndpoint {
 enum QueueKnowledge: Comparable, Sendable {
     /// The queue lives on other nodes.
     case nothing
-    /// The node is a follower, in this term: its contents may lag behind the leader's.
+    /// The node is a follower in the given Raft term, so its contents may lag behind the leader's.
     case follows(UInt64)
-    /// The node is the home of a classic queue, or the quorum queue's leader in this term.
+    /// The node is the home of a classic queue, or a quorum queue's leader in the given Raft term.
     case tells(UInt64)
 }
 
 extension Node {
-    /// The names of the nodes that this one hears and that hear it.
+    /// The names of the nodes with which this node exchanges heartbeats in both directions.
     fileprivate var namesOfPeersUp: [String] {
         guard let cluster else { return [] }
         return cluster.peersUp.map { cluster.configuration.names[Int($0) - 1] }

@@ -4,8 +4,8 @@ package import WarrenManagementModel
 
 /// Exports and imports definitions.
 extension EmbeddedEndpoint {
-    /// The definitions of the broker, or of one vhost. Users of the configuration and their permissions are left out:
-    /// they belong to the broker's options.
+    /// The definitions of the broker, or of one vhost. Users from the startup configuration and their permissions are
+    /// left out, because they are set by the broker's options.
     /// - Throws: `notFound` if there is no such vhost; `unreachable` if the node has stopped.
     package func definitions(vhost: String?) async throws(EndpointError) -> BrokerDefinitions {
         let copy = try await settingsCopy()
@@ -22,7 +22,9 @@ extension EmbeddedEndpoint {
         definitions.parameters = settings.parameters
         definitions.policies = policies.map(BrokerDefinitions.Policy.init)
         let declared = try await declared(vhost: vhost)
+        // The export of a single vhost leaves out the vhost's name.
         func named(_ own: String) -> String? { vhost == nil ? own : nil }
+        // Exclusive queues and their bindings are not exported.
         var exclusive: Set<QueueID> = []
         definitions.queues = declared.queues.compactMap { queue in
             guard queue.exclusive != true else {
@@ -55,7 +57,7 @@ extension EmbeddedEndpoint {
         return definitions
     }
 
-    /// Adds definitions; see `Configuring`. They are not subject to the permissions of the user.
+    /// Adds definitions; see `Configuring`. The user's permissions are not checked for the imported objects.
     /// - Throws: `notFound` if there is no such vhost; `refused` if a definition is invalid.
     package func add(_ definitions: BrokerDefinitions, vhost: String?) async throws(EndpointError) {
         let copy = try await settingsCopy()
@@ -68,7 +70,7 @@ extension EmbeddedEndpoint {
         }
     }
 
-    /// The queues and exchanges of a vhost, or of all, by vhost and name.
+    /// The queues and exchanges of a vhost, or of all vhosts, sorted by vhost and name.
     private func declared(
         vhost: String?
     ) async throws(EndpointError) -> (queues: [QueueInfo], exchanges: [ExchangeInfo]) {

@@ -15,7 +15,8 @@ extension EmbeddedEndpoint {
         return request.page(of: Self.combined(known, lists), name: \.name, vhost: \.vhost)
     }
 
-    /// The bindings of a queue or an exchange, the default exchange's first; or all bindings of a vhost, by exchange.
+    /// The bindings of a queue or an exchange, or all bindings of a vhost grouped by exchange. A queue's implicit
+    /// binding to the default exchange comes first.
     /// - Throws: `notFound` if there is no such queue or exchange; `unreachable` if the node has stopped.
     package func bindings(_ scope: BindingScope) async throws(EndpointError) -> [BindingInfo] {
         if case .all(let vhost) = scope { return try await allBindings(vhost) }
@@ -93,8 +94,8 @@ extension EmbeddedEndpoint {
             node.visitQueues(
                 perSlice: Limits.listedPerSlice,
                 { queue in
-                    // A classic queue's home knows all its consumers. For a quorum queue, each node knows only the
-                    // consumers of its own clients.
+                    // The node that hosts a classic queue knows all its consumers. For a quorum queue, each node knows
+                    // only the consumers of its own clients.
                     guard vhost == nil || queue.virtualHost.name.exact == vhost.exact,
                         queue.relayed == nil
                     else { return }

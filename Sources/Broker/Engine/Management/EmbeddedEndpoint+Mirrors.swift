@@ -8,7 +8,7 @@ extension EmbeddedEndpoint: MirrorSynchronising {
         try await tellLeader(of: queue, vhost) { $0.askForSync() }
     }
 
-    /// Stops the copying.
+    /// Stops copying the queue's messages to its unsynchronised mirrors.
     /// - Throws: `notFound` if there is no such queue; `unreachable` if the node has stopped.
     package func cancelSynchronisation(vhost: String, queue: String) async throws(EndpointError) {
         try await tellLeader(of: queue, vhost) { $0.cancelSync() }

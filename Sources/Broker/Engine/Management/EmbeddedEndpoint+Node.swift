@@ -2,7 +2,7 @@ package import WarrenManagementModel
 
 /// The endpoint's own node, for health checks and metrics.
 extension EmbeddedEndpoint: NodeInspecting {
-    /// Whether the node takes clients.
+    /// Whether the node is serving clients, and whether it has reached its connection limit.
     /// - Throws: `unreachable` if the node has stopped.
     package func condition() async throws(EndpointError) -> NodeCondition {
         try await ask(evenStarting: true) { node, reply in
@@ -14,7 +14,8 @@ extension EmbeddedEndpoint: NodeInspecting {
         }
     }
 
-    /// The node's figures. Queues and clients are read in slices.
+    /// The node's metrics, optionally including those of each queue and each client. Queues and clients are read a few
+    /// per tick, so that the node's loop is not blocked.
     /// - Throws: `unreachable` if the node has stopped.
     package func figures(ofQueues: Bool, ofClients: Bool) async throws(EndpointError) -> NodeFigures {
         var figures: NodeFigures = try await ask(evenStarting: true) { node, reply in

@@ -19,7 +19,7 @@ extension EmbeddedEndpoint {
         return policies.filter { sees(contentsOf: $0.vhost) }
     }
 
-    /// Sets a policy, in place of one of the same name.
+    /// Sets a policy, replacing any policy with the same name.
     /// - Throws: `EndpointError.refused` with RabbitMQ's error message.
     package func setPolicy(_ policy: PolicyInfo) async throws(EndpointError) {
         let settings = try Policy(checking: policy)
@@ -51,7 +51,7 @@ extension Policy {
         try self.init(policy)
     }
 
-    /// Converts a policy of the management API. The caller checks its settings.
+    /// Converts a policy of the management API. The caller must validate the policy's definition.
     init(_ policy: PolicyInfo) throws(EndpointError) {
         let resource = EmbeddedEndpoint.title(policy: policy.name, policy.vhost)
         guard let target = Policy.Target(rawValue: policy.appliesTo) else {

@@ -16,13 +16,13 @@ extension EmbeddedEndpoint {
             node, queue, up in
             node.listed(node.info(of: queue, maxConsumers: Limits.consumersListed), queue, up)
         }.map(\.value)
-        // The figures may have changed since the first question.
+        // Sort the page again, because the figures may have changed since the sort keys were fetched.
         return page.replacingItems(
             by: request.sort.map { infos.sorted(by: $0, descending: request.descending) } ?? infos)
     }
 
-    /// Every queue with its figures. They are fetched as one page, because any single page takes as long as the whole
-    /// list.
+    /// Every queue with its figures. The queues are fetched as one page, because every page request has to visit all
+    /// queues anyway.
     /// - Throws: `unreachable` if the node has stopped.
     package func everyQueue(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
         var whole = QueuePageRequest(vhost: vhost)
@@ -30,8 +30,8 @@ extension EmbeddedEndpoint {
         return try await queues(whole).items
     }
 
-    /// Describes some queues, each once and by the node that knows most about it. `describe` gets the names of the
-    /// nodes that are up.
+    /// Returns one row for each of `queues`. All nodes run `describe`, and the result from the node that knows most
+    /// about a queue is kept. `describe` gets the names of the nodes that are up.
     private func rows<Value: Sendable, Queues: Collection<Queue?> & SendableMetatype>(
         perSlice: Int, up: [String]? = nil, of queues: @escaping @Sendable (Node) -> Queues,
         _ describe: @escaping @Sendable (Node, Queue, _ up: [String]) -> Value
@@ -55,7 +55,7 @@ extension EmbeddedEndpoint {
         guard lists.count > 1 else { return known }
         var best = known
         let positions = Dictionary(zip(best.lazy.map(\.id), best.indices)) { first, _ in first }
-        // If several nodes know equally much, the first one wins, as in `quorumQueue`.
+        // Iterate in reverse, so that the first node wins if several know equally much, as in `quorumQueue`.
         for list in lists.reversed() {
             for row in list where row.knowledge > .nothing {
                 if let position = positions[row.id], best[position].knowledge <= row.knowledge { best[position] = row }
@@ -98,7 +98,8 @@ extension Node {
         }
     }
 
-    /// A queue's description for a list: if this node does not know the contents, it says whether their node is down.
+    /// Adapts a queue's description for a list. If this node does not know the queue's contents, the state only shows
+    /// whether the node that hosts the queue is down.
     fileprivate func listed(_ info: QueueInfo, _ queue: Queue, _ up: [String]) -> QueueInfo {
         guard knowledge(of: queue) == .nothing else { return info }
         return EmbeddedEndpoint.placeholder(info, isUp: info.node.map(up.contains) ?? false)

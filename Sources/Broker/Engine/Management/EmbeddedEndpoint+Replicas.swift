@@ -2,8 +2,8 @@ package import WarrenManagementModel
 
 /// The members of quorum queues.
 extension EmbeddedEndpoint: ReplicaInspecting {
-    /// The members of a quorum queue, each as it describes itself. A member that cannot be asked has only its node's
-    /// name.
+    /// The members of a quorum queue, each as it describes itself. For an unreachable member, only the node's name is
+    /// filled in.
     /// - Throws: `notFound` if there is no such queue; `refused` if the queue is not a quorum queue.
     package func replicas(vhost: String, queue: String) async throws(EndpointError) -> [ReplicaStatus] {
         let resource = Self.title(queue: queue, vhost)
@@ -43,8 +43,8 @@ extension EmbeddedEndpoint: ReplicaInspecting {
         }
     }
 
-    /// Spreads the leaders of quorum queues evenly over the nodes, as far as members are up. A failed move does not
-    /// stop the others; the first error is thrown at the end.
+    /// Spreads the leaders of quorum queues evenly over the nodes, using only members that are online. A failed move
+    /// does not stop the others; the first error is thrown at the end.
     /// - Throws: The error of the first move that failed.
     package func rebalanceLeaders() async throws(EndpointError) {
         typealias Led = (id: QueueID, balance: LeaderBalance.Queue, term: UInt64)
@@ -61,7 +61,7 @@ extension EmbeddedEndpoint: ReplicaInspecting {
             }
             reply((node.number, node.configuration.name, queues))
         }
-        // A deposed leader may not know yet that another leads: the highest term counts.
+        // A deposed leader may still report the queue as its own, so keep the report with the highest term.
         let queues = Dictionary(grouping: parts.flatMap(\.queues), by: \.balance.id)
             .compactMapValues { $0.max { $0.term < $1.term } }
         let names = Dictionary(uniqueKeysWithValues: parts.map { ($0.number, $0.name) })
@@ -78,7 +78,7 @@ extension EmbeddedEndpoint: ReplicaInspecting {
         if let failure { throw failure }
     }
 
-    /// Asks the leader of a queue for a change that concerns a node.
+    /// Runs `work` on the leader of a quorum queue, passing the number of the node called `name`.
     private func change(
         _ vhost: String, _ queue: String, _ name: String,
         _ work: @escaping @Sendable (QuorumMember, UInt32) throws(QuorumMember.Refusal) -> Void

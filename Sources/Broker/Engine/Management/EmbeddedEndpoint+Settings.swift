@@ -23,7 +23,7 @@ extension EmbeddedEndpoint: Configuring {
         try await settings([.operatorPolicy], vhost: vhost, name: nil).operatorPolicies
     }
 
-    /// Stores settings; see `Configuring`. Refuses to change a user of the configuration.
+    /// Stores settings; see `Configuring`. Refuses to change a user that is defined in the startup configuration.
     /// - Throws: `refused` if a setting is invalid, or belongs to the configuration; `unreachable` if the node has
     ///   stopped.
     package func set(_ settings: [Setting]) async throws(EndpointError) {
@@ -32,8 +32,8 @@ extension EmbeddedEndpoint: Configuring {
         try await change(try Self.checked(settings, copy).map(TopologyChange.setSetting), about: "the settings")
     }
 
-    /// Removes settings; see `Configuring`. Refuses to remove a user of the configuration or its permission, because
-    /// the configuration would still provide them.
+    /// Removes settings; see `Configuring`. Refuses to remove a user that is defined in the startup configuration, or
+    /// that user's permission, because the configuration would still provide them.
     /// - Throws: `refused` if a setting belongs to the configuration; `unreachable` if the node has stopped.
     package func clear(_ ids: [Setting.ID]) async throws(EndpointError) {
         let copy = try await settingsCopy()
@@ -45,8 +45,8 @@ extension EmbeddedEndpoint: Configuring {
         try await ask { node, reply in reply(SettingsCopy(of: node)) }
     }
 
-    /// The settings as they are stored. Throws if one is invalid, or needs a vhost or a user that neither exists nor
-    /// comes before it.
+    /// Validates the settings and returns them in their stored form. Throws if a setting is invalid, or refers to a
+    /// vhost or a user that neither exists nor is created earlier in the list.
     static func checked(_ settings: [Setting], _ copy: SettingsCopy) throws(EndpointError) -> [Setting] {
         var newVhosts: Set<ExactName> = []
         var newUsers: Set<ExactName> = []

@@ -4,8 +4,8 @@ package import WarrenManagementModel
 /// The management endpoint of a node in this process: the same calls as for a remote broker, without a socket.
 ///
 /// A listing is collected on the node's loop in slices; sorting and paging happen here. In a cluster the endpoint asks
-/// all nodes in parallel for their part, and sends a change to the node that can carry it out. A node that has not
-/// caught up since its start counts as stopped, except in the list of nodes and in its own condition and figures.
+/// all nodes in parallel for their part, and sends a change to the node that can carry it out. A node whose metadata
+/// has not caught up since its start is treated as stopped, except by `nodes`, `condition` and `figures`.
 package struct EmbeddedEndpoint: Inspecting, Administering {
     let loop: any NodeLoop
     /// The node's cluster; nil for a single node.
@@ -63,7 +63,7 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
     /// - Throws: `notFound` if there is no such queue; `unreachable` if the node has stopped.
     package func queue(vhost: String, name: String) async throws(EndpointError) -> QueueInfo {
         let known = try await queue(vhost: vhost, name: name, on: loop)
-        // Without a state, the queue's contents are on another node.
+        // A missing `state` means that the queue's contents are on another node, which must be asked instead.
         guard known.state == nil, let cluster else { return known }
         if known.type == .quorum {
             return try await quorumQueue(known.id) ?? Self.placeholder(known, isUp: false)
@@ -153,7 +153,8 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
         return try await outcome(about: resource, on: other) { $0.request(request, in: vhost, completed: $1) }
     }
 
-    /// Waits for the answer to some work about `resource`; returns how many messages it removed, if the answer says so.
+    /// Runs `work` on a node and waits for its answer. Returns the number of removed messages, if the answer has one.
+    /// `resource` names the affected object in errors.
     func outcome(
         about resource: String, on other: (any NodeLoop)? = nil,
         of work: @escaping @Sendable (Node, _ completed: @escaping (NodeAnswer) -> Void) -> Void

@@ -69,8 +69,8 @@ extension JSONValue {
 }
 
 extension BasicProperties {
-    /// Properties by their AMQP names, as `POST /api/exchanges/…/publish` takes them. Throws `EndpointError.refused`
-    /// for a value of the wrong type; unknown names are ignored, as in RabbitMQ.
+    /// Reads properties keyed by their AMQP names, as `POST /api/exchanges/…/publish` takes them. Throws
+    /// `EndpointError.refused` for a value of the wrong type; unknown names are ignored, as in RabbitMQ.
     init(json: [String: JSONValue], about resource: String) throws(EndpointError) {
         func text(_ name: String) throws(EndpointError) -> String? {
             guard let value = json[name] else { return nil }

@@ -30,8 +30,8 @@ struct EncodedMessage: Sendable {
 
 extension Node {
     /// Publishes a message for the control plane, like a client in confirm mode. Calls `completed` on the loop when
-    /// that client would get its confirm. The result says whether the message reached a queue, and is an error in place
-    /// of a `basic.nack`.
+    /// that client would get its confirm. The result says whether the message reached a queue. It is an error if the
+    /// client would get a `basic.nack`.
     func publish(
         _ message: EncodedMessage, vhost: String, exchange: String, about resource: String,
         _ completed: @escaping (Result<Bool, EndpointError>) -> Void
@@ -57,7 +57,7 @@ extension Node {
         _ message: EncodedMessage, vhost: String, exchange: String, about resource: String
     ) throws(EndpointError) -> ([Queue], PublishOutcome) {
         if alarms.isShort { throw .refused(resource, reason: "the broker is \(alarms.shortageReason)") }
-        // Without a majority no quorum queue answers.
+        // Refuse at once, because no quorum queue would answer while this node lacks a majority.
         if !isServing { throw .refused(resource, reason: ProtocolException.notServing(configuration.name).text) }
         guard let host = topology.virtualHosts[vhost] else { throw .notFound("vhost '\(vhost)'") }
         guard let route = route(message.key, in: host) else { throw .notFound(resource) }
@@ -90,10 +90,10 @@ extension Node {
 }
 
 extension ProtocolException {
-    /// A full queue has refused a message, in the words of RabbitMQ's management plugin.
+    /// The error for a message that a full queue has refused. The text is that of RabbitMQ's management plugin.
     static let queueIsFull = ProtocolException(
         .preconditionFailed, "rejected Unable to publish message. Check queue limits.")
-    /// A mirrored queue got a new leader before its mirrors had the message.
+    /// The error for a message whose mirrored queue got a new leader before the mirrors had the message.
     static let leaderChanged = ProtocolException(
         .preconditionFailed, "the queue has a new leader, which may lack the message")
 }

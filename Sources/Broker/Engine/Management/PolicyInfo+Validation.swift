@@ -21,6 +21,7 @@ extension PolicyInfo {
             _ = try Pattern(pattern)
             return nil
         } catch {
+            // Strip the `<<` and `>>` of the Erlang binary, leaving the quoted text.
             let problem = JSONValue.string(error.problem).erlangTerm.dropFirst(2).dropLast(2)
             return "pattern should be regular expression but is invalid: {\(problem),\(error.offset)}"
         }
@@ -94,7 +95,7 @@ extension PolicyInfo {
     }
 }
 
-/// A setting of policies and the values that it takes.
+/// A key of a policy definition, and the values that it accepts.
 private struct PolicySetting {
     /// What the value is, for error texts.
     let noun: String

@@ -1,6 +1,7 @@
 internal import WarrenManagementModel
 
-/// Messages being read from a quorum queue for the management API, one after the other through the log.
+/// Gets messages from a quorum queue for the management API. Each get goes through the queue's Raft log, one after the
+/// other.
 final class QuorumFetch {
     private let queue: QuorumQueue
     private let count: Int
@@ -39,8 +40,8 @@ final class QuorumFetch {
                 if let how { queue.settle(entry.subscription, entry.sequence, how) }
                 node.store.release(entry.record)
                 begin(in: node, completed)
-            // A failure is reported only before the first message. Messages that were already taken have left the
-            // queue, and would be lost unless they are returned.
+            // Report a failure only if no message has been read yet. Otherwise the messages already read must reach the
+            // caller, because they may have left the queue and would be lost.
             case .failed(let exception) where messages.isEmpty:
                 giveBack()
                 completed(.failure(exception))

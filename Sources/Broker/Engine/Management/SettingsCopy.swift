@@ -1,7 +1,7 @@
 internal import WarrenAuth
 internal import WarrenManagementModel
 
-/// A node's settings at one moment. It shares their memory, so that they can be sorted and searched outside the loop.
+/// A copy-on-write snapshot of a node's settings, which can be sorted and searched outside the node's loop.
 struct SettingsCopy: Sendable {
     let users: Users
     private let global: SettingTable
@@ -13,7 +13,7 @@ struct SettingsCopy: Sendable {
         hosts = node.topology.virtualHosts.mapValues(\.settings)
     }
 
-    /// Whether a setting is a configured user, or belongs to one.
+    /// Whether a setting is a user from the startup configuration, or belongs to such a user.
     func isOfConfiguredUser(_ id: Setting.ID) -> Bool {
         guard id.kind == .user || id.kind.belongsToUser else { return false }
         return users.user(named: id.name) != nil
@@ -54,6 +54,6 @@ struct SettingsCopy: Sendable {
 }
 
 extension Setting.Kind {
-    /// Whether the name of such a setting is a user's, who must exist.
+    /// Whether a setting of this kind is named after a user, who must exist.
     var belongsToUser: Bool { self == .userLimit || self == .permission || self == .topicPermission }
 }

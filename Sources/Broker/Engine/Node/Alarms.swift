@@ -4,7 +4,8 @@ struct Alarms {
     private(set) var isDiskShort = false
     /// Free bytes on the disk, if known.
     private(set) var diskFree: Int?
-    /// Number of memory checks. When memory is tight, each connection may publish only so much between two of them.
+    /// The number of the current window, which is the interval between two memory checks. When memory is tight, each
+    /// connection may publish only `publishAllowance` bytes per window.
     private(set) var memoryWindow: UInt64 = 0
     /// Bytes that each connection may publish in this window.
     private(set) var publishAllowance = Int.max
@@ -20,7 +21,8 @@ struct Alarms {
     private var hasTimer = false
     /// The number of measurements since the node last did any work.
     private var quietChecks = 0
-    /// One measurement is not enough, because it only sees the effect of the ticks before it.
+    /// The number of measurements without any work after which the node counts as idle. One is not enough, because a
+    /// measurement only sees the effect of the ticks before it.
     private static let quietChecksUntilIdle = 2
 
     init(memoryLimit: Int, now: Instant) {
@@ -55,7 +57,7 @@ struct Alarms {
         return true
     }
 
-    /// An idle node skips the scan, which visits every queue.
+    /// Starts measuring the memory of all queues. An idle node skips this scan, because it visits every queue.
     mutating func beginScanUnlessIdle(_ queues: borrowing SlotList<Queue>) {
         let limitsPublishers = isShort || !paused.isEmpty || publishAllowance != .max
         if quietChecks < Self.quietChecksUntilIdle || limitsPublishers { queueScan.begin(queues) }
@@ -66,8 +68,9 @@ struct Alarms {
 
     mutating func measure(bytesOutsideQueues: Int) { otherMemory = queueScan.sums.residentBytes + bytesOutsideQueues }
 
-    /// When memory is tight, each connection may publish only a small part of the memory that is left until the next
-    /// check. This slows down a publisher that floods the node, while the others continue as before.
+    /// Sets `publishAllowance`. When memory is tight, each connection may fill only a small part of the remaining
+    /// memory before the next check. This slows down a publisher that floods the node, while the others continue as
+    /// before.
     mutating func shareRoom(memoryInUse: Int) {
         // An unacknowledged message takes more memory than a ready one. Assume that all ready messages will be
         // delivered.
@@ -81,7 +84,7 @@ struct Alarms {
     mutating func endMeasurement() { quietChecks += 1 }
 
     /// Raises the memory alarm above the limit, and clears it when usage has fallen well below the limit. Returns
-    /// whether the alarm is new.
+    /// whether this call raised the alarm.
     mutating func update(memoryInUse: Int) -> Bool {
         let wasShort = isMemoryShort
         isMemoryShort =

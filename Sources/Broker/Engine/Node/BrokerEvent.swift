@@ -1,5 +1,6 @@
-/// A broker event that becomes one line of the log. The log counts equal events instead of repeating them, so an event
-/// contains neither a port nor a time. Names chosen by clients are included unchanged. Passwords are never included.
+/// A broker event that becomes one line of the log. The log counts equal events instead of repeating them. An event
+/// contains neither a port nor a time, because these would make repeats differ. Names chosen by clients are included
+/// unchanged. Passwords are never included.
 package enum BrokerEvent: Hashable, Sendable {
     /// How serious an event is.
     package enum Level: Sendable {
@@ -20,7 +21,8 @@ package enum BrokerEvent: Hashable, Sendable {
     case accessChanged(String, isRemoved: Bool, by: String?)
     /// Publishers are blocked (with a reason) or may continue (nil).
     case publishersBlocked(reason: String?)
-    /// A quorum queue that dead-letters at least once has a dead letter that no queue takes.
+    /// A quorum queue with the `at-least-once` dead-letter strategy is keeping a dead letter, because no target queue
+    /// accepts it.
     case keepsDeadLetters(queue: String, vhost: String)
     /// A policy's pattern could not be evaluated for a queue or an exchange, so the safest settings apply to it.
     case policyInDoubt(String, cause: String)
@@ -79,8 +81,8 @@ extension Connection {
     /// The client's address without the port.
     var address: String { peer.lastIndex(of: ":").map { String(peer[..<$0]) } ?? peer }
 
-    /// Logs why the broker closes the connection. A relayed connection is logged by the node that its client uses. A
-    /// shutdown of the broker is not logged, because it is not a client's error.
+    /// Logs why the broker closes the connection. A relay is not logged here, because the node that its client is
+    /// connected to does that. A shutdown of the broker is not logged, because it is not a client's error.
     func reportClose(_ reason: String) {
         guard !isRelay, !node.isShuttingDown, phase != .closing, phase != .closed else { return }
         node.report(.connectionClosed(user: user, address: address, reason: reason))

@@ -2,9 +2,9 @@
 enum Limits {
     /// Largest frame (RabbitMQ's `frame_max`).
     static let frameMax: UInt32 = 131_072
-    /// Largest content header: it must fit into one frame, with the frame's own 8 bytes.
+    /// The largest content header: it must fit into one frame, with the frame's own 8 bytes.
     static let headerBytes = Int(frameMax) - 8
-    /// Before tuning no frame may be larger (AMQP 0-9-1 §1.4.2.6, frame-min-size).
+    /// The largest frame allowed before `connection.tune` has negotiated a size (AMQP 0-9-1 §1.4.2.6, frame-min-size).
     static let frameMin: UInt32 = 4096
     /// Maximum number of channels per connection (RabbitMQ's `channel_max`).
     static let channelMax: UInt16 = 2047
@@ -18,15 +18,16 @@ enum Limits {
     static let messageBytes: UInt64 = 134_217_728
     /// Bodies above this are kept and sent in chunks of this size.
     static let chunkBytes = 262_144
-    /// Bytes sent to one connection per tick, so that the others get their turn. More than `quorumBytesPerTick` and one
-    /// frame together: otherwise one large message would take the room that is left for the classic queues.
+    /// The most bytes sent to one connection per tick, so that other connections get their turn. This must exceed
+    /// `quorumBytesPerTick` plus one frame, or one large message would use up the space that is left for classic
+    /// queues.
     static let outboundBytesPerTick = 393_216
     /// The outbound buffer sizes at which deliveries from other nodes, and deliveries from quorum queues, stop for the
     /// tick. Both kinds are written before the deliveries of local classic queues, and would otherwise leave no room
     /// for them.
     static let relayedBytesPerTick = 163_840
     static let quorumBytesPerTick = 212_992
-    /// Outbound memory that an idle connection keeps.
+    /// The capacity of the outbound buffer that an idle connection keeps allocated.
     static let idleOutboundBytes = 65_536
     /// Bytes of frames that a connection holds back for channels that wait for an answer; above this, it stops reading.
     static let heldBackBytes = 1_048_576
@@ -34,9 +35,9 @@ enum Limits {
     static let heldBackResumeBytes = heldBackBytes / 2
     /// A channel compacts its buffer of held-back frames when it has handled more than this.
     static let heldBackCompactionBytes = heldBackBytes / 16
-    /// Messages that one queue delivers in one go before others have their turn.
+    /// The most messages that one queue delivers before other queues have their turn.
     static let deliveriesPerTurn = 1024
-    /// Deliveries of all queues in one tick.
+    /// The most messages that all queues together deliver in one tick.
     static let deliveriesPerTick = 4096
     /// For every this many waiting tasks, a tick may run one more of them.
     static let waitingTasksPerExtraTask = 16
@@ -49,18 +50,19 @@ enum Limits {
     static let deadLetterPauseNanoseconds: UInt64 = 1_000_000
     /// Maximum number of distinct keys in the `CC` and `BCC` of a message. They are all routed in the same tick.
     static let copyKeys = 256
-    /// Bytes of the keys in a message's `BCC`. They must fit into one frame of a relay, beside the ids of
-    /// `relayQueues`.
+    /// The maximum total size of the keys in a message's `BCC`. The keys must fit into one frame of a relay, together
+    /// with up to `relayQueues` queue ids.
     static let blindCopyBytes = 32_768
     /// Direct replies that wait for their clients may together take this fraction (1/8) of the memory limit.
     static let repliesPart = 8
-    /// How many `connection.close` of one client are answered after the first.
+    /// How many repeated `connection.close` frames from one client are still answered after the first.
     static let repeatedCloses = 4096
     /// The longest pause before a quorum queue retries a dead letter that it has kept.
     static let keptDeadLetterMilliseconds: UInt64 = 1000
     /// How long the deletion of a queue waits for its last dead letters.
     static let deletionMilliseconds: UInt64 = 30_000
-    /// How long any other request waits until its queue has dropped expired and surplus messages.
+    /// How long a request other than a deletion waits for its queue to drop the messages that have expired or exceed
+    /// the length limit.
     static let catchUpMilliseconds: UInt64 = 1000
     /// A dead letter can be refused by its target queue, dead-lettered again, and so on. These limit how deeply that
     /// may nest in one call, and how many refused messages may wait for a later tick.
@@ -72,22 +74,24 @@ enum Limits {
     static let minJournalSegments = 4
     /// The journal is compacted when it is this many times as large as the data it must keep.
     static let journalFactor = 3
-    /// During a disk alarm, the journal may exceed that data by only this fraction (1/4).
+    /// During a disk alarm, the journal may exceed the data that it must keep by only this fraction (1/4).
     static let shortDiskPart = 4
     /// Records checked, and bytes written, in one slice of compaction.
     static let rewrittenPerSlice = 512
     static let rewrittenBytesPerSlice = 262_144
     /// How many times compaction tries one segment. A message that moves during one attempt is found by the next.
     static let rewritingAttempts = 3
-    /// Bytes waiting for the disk above which publishers are no longer read, and above which compaction pauses.
+    /// When more than this many bytes wait to be written to disk, the node stops reading from publishers.
     static let journalPendingBytes = 33_554_432
+    /// When more than this many bytes wait to be written to disk, compaction pauses.
     static let rewritingPendingBytes = 8_388_608
     /// While the disk is busy, the bytes of one snapshot that may wait for it.
     static let busySnapshotPendingBytes = rewritingPendingBytes / 8
     /// When messages take more than this fraction (1/8) of the memory limit, those that are on disk are evicted from
     /// memory.
     static let warmPart = 8
-    /// When more than this fraction (1/16) of the memory limit is wasted between messages, they are packed together.
+    /// When more than this fraction (1/16) of the memory limit is wasted in gaps between messages, the messages are
+    /// packed together.
     static let idlePart = 16
     /// Bytes and messages at the head of each queue that always stay in memory.
     static let keptWarmBytes = 1_048_576
@@ -114,7 +118,7 @@ enum Limits {
     static let consumersPerSlice = 1024
     /// Queues, connections or channels described in one slice of a listing.
     static let listedPerSlice = 64
-    /// Settings and declarations of the control plane that are begun in one tick.
+    /// The most settings and declarations from the control plane that the node starts to apply in one tick.
     static let changesPerSlice = 32
     /// Queues whose counters are read in one slice.
     static let countedPerSlice = 256
@@ -122,15 +126,16 @@ enum Limits {
     /// each queue.
     static let policyStepsPerSlice = 65_536
     static let policyStepsPerQueue = 64
-    /// Pattern-matching steps that the policies of a vhost share for one name: twice the limit of one match.
+    /// The most pattern-matching steps that all policies of a vhost together may spend on one queue or exchange name.
+    /// This is twice the limit for a single pattern.
     static let policyStepsPerName = 400_000
-    /// How long the nodes wait for an import to end when they receive no updates about it.
+    /// How long the nodes wait for an import of definitions to end if they receive no updates about it.
     static let importMilliseconds: UInt64 = 10_000
     /// How often the importing node tells the others that an import is still running.
     static let importReminderMilliseconds = importMilliseconds / 4
-    /// How often queues check whether their limits are final, when that may take a long time.
+    /// How often queues poll `Node.areLimitsFinal` during a long wait, such as an import of definitions.
     static let heldLimitsMilliseconds: UInt64 = 50
-    /// A list describes a queue's consumers only up to this many.
+    /// The most consumers of one queue that a list of queues describes.
     static let consumersListed = 16
     /// How long a change of a cluster's metadata may wait to be applied (RabbitMQ: Khepri's default timeout).
     static let proposalMilliseconds: UInt64 = 30_000
@@ -142,28 +147,29 @@ enum Limits {
     static let proposalRetryMilliseconds: UInt64 = 300
     /// The delay before the deletion of an expired queue is retried (RabbitMQ: `quorum_tick_interval`).
     static let unusedRetryMilliseconds: UInt64 = 5_000
-    /// Flushes of one Raft group in one tick.
+    /// The most times that one Raft group is flushed in one tick.
     static let flushesPerTick = 8
-    /// A piece of a snapshot, in the journal and on a link.
+    /// The size of the pieces in which a snapshot is written to the journal or sent to another node.
     static let snapshotPieceBytes = 131_072
     /// Pause between two slices of a snapshot.
     static let snapshotPauseNanoseconds: UInt64 = 1_000_000
-    /// To free old segments, Raft groups write new snapshots and the node writes its topology again, but only if the
-    /// journal is this many times as large as what they write.
+    /// To free old journal segments, Raft groups write new snapshots and the node rewrites its topology. This happens
+    /// only if the journal is this many times as large as the data to be written.
     static let snapshotGain = 4
     /// The delay before unconfirmed commands for a quorum queue are sent again.
     static let quorumRetryMilliseconds: UInt64 = 300
-    /// That delay grows by one millisecond per this many bytes, because large commands take longer to reach the disks
-    /// of a majority.
+    /// `quorumRetryMilliseconds` grows by one millisecond per this many bytes, because large commands take longer to
+    /// reach the disks of a majority.
     static let quorumRetryBytes = 16_384
     /// The retry delay while no leader is known.
     static let quorumLeaderlessMilliseconds: UInt64 = 20
-    /// Deliveries that a leader sends to another node in one go, in bytes; a single one may be larger.
+    /// The most bytes of deliveries that a leader sends to another node in one batch. A single delivery may be larger.
     static let quorumDeliveredBytes = 4_194_304
-    /// Bytes of unconfirmed commands for one quorum queue above which its publishers are no longer read.
+    /// When the unconfirmed commands for one quorum queue exceed this size, the node stops reading from that queue's
+    /// publishers.
     static let quorumQueueBacklogBytes = 16_777_216
-    /// The lower limit per queue that applies while more than `quorumBacklogBytes` wait for all quorum queues together.
-    /// It is not 0, so that stuck queues do not stop publishers to the others.
+    /// The reduced limit per queue, which replaces `quorumQueueBacklogBytes` while more than `quorumBacklogBytes` wait
+    /// for all quorum queues together. It is not 0, so that stuck queues do not stop publishers to the others.
     static let quorumQueueShareBytes = 1_048_576
     static let quorumBacklogBytes = 134_217_728
     /// Deliveries of one consumer that may wait for room in its connection; further ones stay in the queue.
@@ -181,36 +187,38 @@ enum Limits {
     static let relayWindowBytes = 1_048_576
     /// Maximum size of one frame of a relay.
     static let relayPieceBytes = 262_144
-    /// Bytes waiting for a relay above which its client is no longer read.
+    /// When more than this many bytes wait to be sent over a relay, the node stops reading from the relay's client.
     static let relayWaitingBytes = 4_194_304
-    /// Channels of a relay, closing ones included, above which its client is no longer read.
+    /// When a relay has more channels than this, including closing ones, the node stops reading from the relay's
+    /// client.
     static let relayChannels = 8_192
     /// Relays that all other nodes together may open to one node.
     static let maxRelays = 32_768
-    /// Target queues of one message on a relay.
+    /// The most queues that one message on a relay may be addressed to.
     static let relayQueues = 8_192
-    /// Messages of committed transactions that are sent together to another node or a quorum queue, and their
-    /// approximate bytes; a single transaction may be larger.
+    /// The most messages, and approximate bytes, of committed transactions that are sent in one batch to another node
+    /// or a quorum queue. A single transaction may be larger.
     static let rolledForwardSteps = 1_024
     static let rolledForwardBytes = 1_048_576
     /// The delay before a transaction that could not be sent is retried.
     static let rollForwardRetryMilliseconds: UInt64 = 50
-    /// Largest transaction for one quorum queue, which stores it as one log entry; and largest `OutboxManifest` of a
-    /// transaction.
+    /// The largest transaction for one quorum queue, which stores it as a single log entry.
     static let quorumTransactionBytes = 136_314_880
+    /// The largest `OutboxManifest` of a transaction.
     static let manifestBytes = 67_108_864
-    /// For each mirror of a queue: unacknowledged bytes on their way to it, frames written for it in one tick, and
-    /// waiting bytes above which publishers are no longer read.
+    /// The most bytes that may have been sent to one mirror without being acknowledged.
     static let mirrorWindowBytes = 4_194_304
+    /// The most frames written for one mirror in one tick.
     static let mirrorFramesPerTick = 16
+    /// When more than this many bytes wait for one mirror, the node stops reading from publishers.
     static let mirrorBacklogBytes = 33_554_432
     /// Messages read in one slice when a new mirror is sent the messages from before it joined.
     static let mirrorCopiedPerSlice = 512
-    /// Changes of mirrored queues in one entry of the metadata.
+    /// The most changes to mirrored queues that are proposed in one entry of the metadata log.
     static let mirrorChanges = 256
-    /// While mirrors are missing or out of sync, placement is reviewed at this interval, and a change that is not
-    /// applied is proposed again after this delay.
+    /// How often the placement of mirrors is reviewed while some are missing or out of sync.
     static let mirrorReviewNanoseconds: UInt64 = 100_000_000
+    /// The delay before a change of mirrors that has not been applied is proposed again.
     static let mirrorRetryNanoseconds: UInt64 = 1_000_000_000
     /// A synchronised mirror that has never answered is dropped after this many heartbeats of the leader's node (ten
     /// seconds).
@@ -225,20 +233,21 @@ enum Limits {
     static let controlMilliseconds: UInt64 = 60_000
     /// Messages that the control plane may read at once.
     static let maxFetched = 10_000
-    /// Bytes of their bodies; a single message may be larger.
+    /// The most body bytes that the control plane may read at once. A single message may be larger.
     static let fetchedBodyBytes = 33_554_432
     /// Interval between two readings of the counters.
     static let samplingMilliseconds: UInt64 = 1000
-    /// Interval between two checks of the memory in use and of the free disk space. What `diskFreeLimit` keeps free
-    /// must last from one check to the next.
+    /// Interval between two checks of the memory in use and of the free disk space. The space that `diskFreeLimit`
+    /// reserves must be enough for all writes between two checks.
     static let memoryCheckMilliseconds: UInt64 = 100
     /// The number of memory checks before unacknowledged messages may be evicted again.
     static let evictionWindows: UInt64 = 10
     /// Above this percentage of the memory limit, publishers share the memory that is left.
     static let memoryTightPercent = 80
-    /// One connection may fill this fraction (1/64) of the memory that is left until the next check.
+    /// When memory is tight, one connection may fill this fraction (1/64) of the remaining memory before the next
+    /// check.
     static let memoryShares = 64
-    /// What a connection may always publish until the next check, however little memory is left.
+    /// The bytes that a connection may always publish before the next check, however little memory is left.
     static let minPublishedBytes = 16_384
     /// The number of queue entries that one connection's publishes may create between two checks. A small message that
     /// is routed to very many queues takes far more memory than its size suggests.

@@ -19,7 +19,7 @@ extension Node {
         return number
     }
 
-    /// Like `awaitAnswer`, but without a timeout, for work that has its own.
+    /// Like `awaitAnswer`, but sets no timeout. Use this for work that has its own timeout.
     func expectAnswer(_ completed: @escaping (NodeAnswer) -> Void) -> UInt64 { controlAnswers.add(completed) }
 
     /// Drops all requests, and tells the callers in the control plane that the node stops.
@@ -30,7 +30,8 @@ extension Node {
 
     func answerControl(_ number: UInt64, _ answer: NodeAnswer) {
         if let completed = controlAnswers.remove(number) { return completed(answer) }
-        // The caller has already received an error, so the message goes back to its queue.
+        // Nobody waits for this answer any more, because the caller has received an error. Requeue the message if the
+        // answer carries one.
         guard case .got(let entry, let queue) = answer else { return }
         queue.quorum?.end(entry.subscription)
         queue.putBack(entry)
@@ -42,11 +43,11 @@ extension Node {
         perSlice: Int = Limits.countedPerSlice, _ visit: @escaping (Queue) -> Void,
         finished: @escaping () -> Void
     ) {
-        // Pass the list with its gaps, because making a compact copy would block the loop.
+        // Pass the slots as they are, including the empty ones, because making a compact copy would block the loop.
         self.visit(topology.queues.slots, perSlice: perSlice, visit, finished: finished)
     }
 
-    /// Like `visitQueues`, for the given queues. Gaps and deleted queues are skipped.
+    /// Like `visitQueues`, for the given queues. Nil entries and deleted queues are skipped.
     func visit(
         _ queues: some Collection<Queue?>, perSlice: Int, _ visit: @escaping (Queue) -> Void,
         finished: @escaping () -> Void
@@ -62,13 +63,13 @@ extension Node {
 
     /// Visits the clients' channels, by connection and number, some in each tick, then calls `finished`.
     func visitChannels(_ visit: @escaping (Channel) -> Void, finished: @escaping () -> Void) {
-        // A channel does not keep its connection alive.
+        // Store each connection with its channel, because a channel does not retain its connection.
         let channels = clientConnections.flatMap { connection in connection.sortedChannels.map { (connection, $0) } }
         inTicks(channels, { if $0.1.phase != .ended { visit($0.1) } }, finished: finished)
     }
 
-    /// Visits every delivery that clients hold, a slice per tick, and changes those for which `change` returns
-    /// something.
+    /// Visits every unacknowledged delivery, a slice per tick. If `change` returns an entry, it replaces the delivery's
+    /// entry.
     func visitUnacked(
         _ change:
             @escaping (Node, QueueEntry, Queue, ChannelReference, _ tag: UInt64) -> QueueEntry?,
@@ -132,7 +133,7 @@ struct ControlAnswers {
 
     mutating func remove(_ number: UInt64) -> Callback? { waiting.removeValue(forKey: number) }
 
-    /// Returns the callbacks, the oldest first.
+    /// Removes and returns all callbacks, the oldest first.
     mutating func removeAll() -> [Callback] {
         defer { waiting = [:] }
         return waiting.sorted { $0.key < $1.key }.map(\.value)

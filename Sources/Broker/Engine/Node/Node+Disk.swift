@@ -1,7 +1,7 @@
 internal import WarrenAMQP
 package import WarrenJournal
 
-/// What the node does when its disk answers or fails. The answer itself arrives in `MessageStore.written`.
+/// What the node does when a disk write completes or fails. The completion itself is handled in `MessageStore.written`.
 extension Node {
     /// The disk failure after which nothing can be stored any more.
     package var storageFailure: StorageError? { store.failure }
@@ -14,7 +14,8 @@ extension Node {
         recorder?.becameDurable(store.journal.durable, at: now)
         if isShuttingDown {
             store.flush()
-            // Mirrors may wait for the records that have just been written.
+            // Records that have just been written may have been held back from mirrors, so send them before the node
+            // stops.
             cluster?.sendLast()
             return
         }

@@ -1,7 +1,7 @@
 /// Cleanup after channels and consumers that have ended, in slices if there is much to do.
 extension Node {
-    /// Requeues what an ended channel held unacknowledged: the first slice now, unless this tick has already requeued a
-    /// slice.
+    /// Requeues the unacknowledged deliveries of a channel that has ended. The first slice is requeued at once, unless
+    /// this tick has already requeued a slice. The rest follows in later ticks.
     func giveBack(_ unacked: inout Unacked, keeping consumers: [Consumer], exceptPending: Bool) {
         let count = unacked.count
         var taken = Unacked()
@@ -14,7 +14,7 @@ extension Node {
 
     /// Cancels consumers at once and removes them from their queues: the first slice now, the others in later ticks.
     func cancel(_ consumers: [Consumer]) {
-        // Keep the queues in this list: a consumer does not keep its queue alive.
+        // Store each queue with its consumer, because a consumer does not retain its queue.
         // order-free: an array
         var ending = consumers.filter { !$0.isCancelled }.map { (consumer: $0, queue: $0.queue) }[...]
         for (consumer, queue) in ending { queue.cancel(consumer) }
@@ -48,7 +48,7 @@ extension Node {
                 consumer.channel.queueDeleted(under: consumer)
             }
             ending = ending.dropFirst(count)
-            // Using `queue` here keeps it alive, which its consumers do not.
+            // Using `queue` here makes the closure retain it. The consumers do not retain their queue.
             return ending.isEmpty || queue.consumers.isEmpty
         }
     }

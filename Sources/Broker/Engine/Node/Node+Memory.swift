@@ -49,19 +49,20 @@ extension Node {
         guard alarms.isMemoryShort else { return }
         // Only one connection is closed at a time, so check again even if the node stays idle.
         watchMemory()
-        var all = 0
+        var totalUnfinishedBytes = 0
         var largestMessage = 0
         for connection in connections.values where !connection.isRelay {  // order-free: a sum and a maximum
             let unfinished = connection.unfinished
-            all += unfinished.bytes
+            totalUnfinishedBytes += unfinished.bytes
             largestMessage = max(largestMessage, unfinished.largestMessage)
         }
         let limit = configuration.memoryLimit
-        // Bodies that have begun are still read during an alarm, so less is tolerated far above the limit.
+        // Partly received bodies are still read during an alarm, so memory can keep growing. Tolerate fewer unfinished
+        // bytes once usage is far above the limit.
         let isFarAboveLimit = memoryInUse > limit + limit / 4
         let toleratedBytes = isFarAboveLimit ? limit / 4 : limit / 2
         // The largest message does not count, because a single message may be larger than the limit.
-        guard all - largestMessage > toleratedBytes else { return }
+        guard totalUnfinishedBytes - largestMessage > toleratedBytes else { return }
         let largestHolder = clientConnections.max { $0.unfinished.bytes < $1.unfinished.bytes }
         largestHolder?.fail(
             ProtocolException(
@@ -76,14 +77,14 @@ extension Node {
     /// Checks the free disk space. During a disk alarm, the check repeats even on an idle node.
     private func checkDisk() {
         guard store.journal.keepsBytes else { return }
-        // Publishers must not take the room that the rest of a snapshot needs.
+        // Also reserve space for the unwritten parts of snapshots, so that publishers cannot use it up.
         alarms.update(
             diskFree: configuration.storage.freeBytes, sharedBy: configuration.nodesOnDisk,
             needed: configuration.diskFreeLimit + replicas.unwrittenBytes)
         guard alarms.isDiskShort else { return }
-        // Another program may free up space, which causes no event on this node.
+        // Keep polling, because this node is not notified if another program frees up space.
         watchMemory()
-        // Reclaiming normally follows a write, but publishers are blocked now.
+        // Journal space is normally reclaimed after a write, but there may be no writes while publishers are blocked.
         store.space.reclaim()
     }
 
@@ -91,8 +92,9 @@ extension Node {
         if let deadline = alarms.requestTimer() { timers.insert(Timer(deadline: deadline, target: .memory)) }
     }
 
-    /// Frees what it can on relays that an alarm has paused. Deliveries held for a disconnected client are requeued. A
-    /// relay with a partly received message or transaction is read again, because only finishing it frees its memory.
+    /// Frees as much memory as possible on the relays that an alarm has paused. Deliveries held for a disconnected
+    /// client are requeued. A relay with a partly received message or transaction is read again, because only finishing
+    /// it frees its memory.
     private func serveRelays() {
         guard alarms.isShort else { return }
         for relay in alarms.paused where relay.isClientGone && !relay.wantsReading {

@@ -6,8 +6,8 @@ struct PendingRequest {
     let request: NodeRequest
     let origin: Origin
     let virtualHost: VirtualHost
-    /// Set once the request has had to wait in `ClassicQueue.catchUp`: the last arrival that it waits for, and its
-    /// deadline.
+    /// Set once `ClassicQueue.catchUp` has postponed the request. Holds the arrival number of the last message that the
+    /// request waits for, and the time at which it stops waiting.
     var wait: (arrival: UInt64, deadline: Instant)?
 }
 
@@ -34,7 +34,8 @@ extension Node {
         alarms.noteWork()
     }
 
-    /// Requests wait until the node's metadata has caught up with the cluster, and until it may deliver.
+    /// Whether requests can be carried out. They wait until the node's metadata has caught up with the cluster, and
+    /// until the journal's record of this start is on disk, because nothing may be delivered before that.
     var takesRequests: Bool { isServing && store.isStartDurable }
 
     func carryOutRequests() {
@@ -54,10 +55,11 @@ extension Node {
                     }
                 }
             } catch {
-                // Earlier answers, which may wait for the disk, come first.
+                // Send the error through `answerDurably` too, so that it cannot overtake earlier answers that wait for
+                // the disk.
                 answerDurably(pending.origin, .failed(error))
             }
-            // The next request may use what this one declares, even from another channel.
+            // Apply this request's changes now, because the next request may depend on them, even on another channel.
             applyProposals()
         }
     }
@@ -84,7 +86,7 @@ extension Node {
         while let proposal = work.nextProposal() {
             let concernsDurable = survives(proposal.change)
             let outcome = apply(proposal.change, index: topology.index + 1)
-            // A failed change has changed nothing.
+            // A failed change had no effect, so it is not journaled.
             let survives = if case .failed = outcome { false } else { concernsDurable }
             if survives { store.topology.journal(proposal.change, index: topology.index) }
             let hasCascade = store.topology.journalCascade()
@@ -103,8 +105,8 @@ extension Node {
         }
     }
 
-    /// Answers a request that changed nothing, once the earlier changes that it relies on are durable, and in a cluster
-    /// known to all nodes.
+    /// Answers a request that wrote nothing to the journal itself. The answer waits until the earlier changes that it
+    /// relies on are durable and, in a cluster, known to all nodes.
     private func answerDurably(_ origin: Origin, _ answer: NodeAnswer) {
         if let cluster {
             cluster.metadata.tell(origin, answer)
@@ -125,7 +127,8 @@ extension Node {
                 queue.putBack(entry)
             }
         case .control(let number):
-            // A caller that has changed a policy relies on it from now on.
+            // Delay the answer until the policy rollout has finished, because a caller that has changed a policy
+            // expects it to be in effect.
             if policyRollout.isRunning, case .done = answer { return policyRollout.answerWhenFinished(number) }
             answerControl(number, answer)
         case .node, .check:
@@ -184,7 +187,7 @@ extension Node {
         return connection.isFinished || connection.phase == .closing
     }
 
-    /// A queue that exists and that the asking connection may use.
+    /// Returns the queue with this name. Throws if it does not exist, or is exclusive to another connection.
     private func usableQueue(
         _ name: String, by origin: Origin, in host: VirtualHost
     ) throws(ProtocolException) -> Queue {
@@ -246,17 +249,18 @@ extension Node {
     ) throws(ProtocolException) -> NodeAnswer? {
         if name.hasPrefix(DirectReplyTo.name) { return try declareReplies(request, name, from: origin, in: host) }
         let settings = passive ? settings : withDefaultType(settings, of: name, in: host)
-        // The owner of an exclusive queue may have gone, and this node may not have applied the queue's deletion yet:
-        // the metadata decides whether the name is free.
+        // Handle an existing queue that is not local. Redeclaring an exclusive queue is left to the metadata group
+        // instead, because its owner may have disconnected and this node may not have applied the deletion yet.
         if let known = host.queuesByName[name], !known.isLocal, passive || known.settings.exclusiveOwner == nil {
             if passive { _ = try usableQueue(name, by: origin, in: host) } else { try checkEquivalent(known, settings) }
-            // Only the queue's home or leader knows what is in it.
+            // Only the node that hosts or leads the queue knows what is in it.
             return try known.carryOut(request, from: origin)
         }
-        // A queue without an owner is deleted when its last dead letters have gone out. The declaration waits for that,
-        // and then makes a new queue.
+        // A queue that has lost its owner or its last consumer is deleted once its remaining dead letters have been
+        // published. The declaration waits for that, and then makes a new queue.
         if let known = host.queuesByName[name], hasNoOwner(known), let classic = known.classic {
-            // Other nodes use passive declarations on behalf of their clients.
+            // Another node is declaring the queue on behalf of its client. Tell that node to retry, because the queue
+            // is about to be deleted.
             if classic.deadLettering.deletion != nil, isRelayed(origin) { return .moved }
             if !passive, classic.mustWait(toCarryOut: request, from: origin) { return nil }
         }
@@ -279,8 +283,8 @@ extension Node {
         // Deleting what does not exist succeeds (RabbitMQ, "Specification": queue.delete is idempotent).
         guard host.queuesByName[name] != nil else { return .removed(messages: 0) }
         let queue = try usableQueue(name, by: origin, in: host)
-        // Only the home knows whether the queue is used or empty, so it decides. If the home is down, an unconditional
-        // delete is proposed from here.
+        // Only the queue's home node knows whether the queue is used or empty, so it decides. If the home is down, an
+        // unconditional delete is proposed from here.
         if let relayed = queue.relayed, !ifUnused, !ifEmpty, cluster?.isUp(relayed.home) == false {
             return proposeDeletion(of: queue, from: origin)
         }

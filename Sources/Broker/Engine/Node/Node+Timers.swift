@@ -20,7 +20,7 @@ extension Node {
         timers.insert(Timer(deadline: deadline, target: .queue(queue.id)))
     }
 
-    /// Regularly looks for deliveries that are unacknowledged for too long, while there are connections.
+    /// Sets the timer for the next check of the delivery acknowledgement timeout, as long as there are connections.
     func watchDeliveryAcks() {
         guard !isWatchingDeliveryAcks, let timeout = configuration.deliveryAckTimeout, !connections.isEmpty else {
             return
@@ -46,7 +46,7 @@ extension Node {
 
     func useIsDue(_ id: UInt64) {
         guard let queue = queue(id: id), let classic = queue.stored, classic.useIsDue() else { return }
-        // Try again later if the deletion fails now.
+        // Schedule another check in advance, in case the deletion fails.
         classic.watchUse(again: now.advanced(milliseconds: Limits.unusedRetryMilliseconds))
         guard areLimitsFinal else { return }
         submit(.reap(queueID: id), from: .check, in: queue.virtualHost)
@@ -88,8 +88,8 @@ extension Node {
         timers.dropIdle(keeping: isNeeded)
     }
 
-    /// Whether a timer is the one that its connection or queue waits for. An earlier timer may have replaced it, and
-    /// sets the next one when it fires.
+    /// Whether a timer's target still waits for it. A timer is obsolete if one with an earlier deadline has replaced
+    /// it, because that one sets the next timer when it fires.
     private func isNeeded(_ timer: Timer) -> Bool {
         switch timer.target {
         case .connection(let id):
@@ -102,7 +102,7 @@ extension Node {
         case .control(let number):
             return controlAnswers.isAwaited(number)
         case .quorumQueue, .memory, .statistics, .deliveryAcks, .flush, .deadLetters, .rollForward:
-            // These are few, or due within seconds.
+            // Always keep these timers, because there are few of them or they are due within seconds.
             return true
         }
     }

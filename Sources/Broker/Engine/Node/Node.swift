@@ -16,7 +16,8 @@ package final class Node {
     @exclusivity(unchecked) package internal(set) var now: Instant
     let startedAt: Instant
 
-    // Every message uses these, so exclusive access is not checked. Their methods never call back into the node.
+    // Runtime exclusivity checks are off for these properties, because they are used for every message. This is safe
+    // because their methods never call back into the node.
     @exclusivity(unchecked) var topology: Topology
     @exclusivity(unchecked) var alarms: Alarms
     @exclusivity(unchecked) var statistics = NodeStatistics()
@@ -26,7 +27,7 @@ package final class Node {
     var router = Router()
     private var random: SplitMix64
 
-    /// The commit whose slice is being carried out.
+    /// The transaction that is being committed right now; nil between the slices of a commit.
     @exclusivity(unchecked) var committing: TransactionEnd?
     var failedLogins = FailedLogins()
     /// Channels whose publishes wait for the disk, by the publisher number in `MessageRecord`.
@@ -51,7 +52,7 @@ package final class Node {
     @exclusivity(unchecked) var isMirrorBehind = false
     private(set) lazy var firehose = Firehose(node: self)
     private(set) lazy var waitingReplies = WaitingReplies(node: self)
-    /// Where confirms of watched queues are counted.
+    /// Records the confirms of watched queues for the failover timeline; nil for a single node.
     let recorder: TimelineRecorder?
 
     var connections: [ConnectionID: Connection] = [:]
@@ -68,7 +69,7 @@ package final class Node {
         package var plantedFault: PlantedFault?
     #endif
 
-    /// Called when an event outside a tick needs one.
+    /// Called to request a tick, when an event outside a tick has created work.
     package var wake: (() -> Void)?
 
     /// Creates a node with an empty virtual host "/". `now` is the current time on the node's clock.
@@ -174,7 +175,7 @@ package final class Node {
         let count = queue.quorum?.counts.messages ?? queue.stored?.readyCount ?? 0
         queue.stored?.discardReady()
         tellConsumers(of: queue)
-        // Postponed requests now fail, because the queue no longer exists.
+        // Retry the postponed requests so that they fail, now that the queue no longer exists.
         queue.retryPostponed()
         quorum.remove(queue.id)
         if let replica = replicas[QuorumMember.group(of: queue.id)] { replicas.remove(replica) }
@@ -191,8 +192,8 @@ package final class Node {
 
     // MARK: Ticks
 
-    /// Shuts the node down: it closes its clients' connections with 320, as RabbitMQ does, fails the control plane's
-    /// pending requests, and accepts nothing more.
+    /// Shuts the node down: it closes its clients' connections with 320 (`CONNECTION_FORCED`), as RabbitMQ does, fails
+    /// the control plane's pending requests, and accepts nothing more.
     package func shutDown(now: Instant) {
         self.now = now
         isShuttingDown = true
@@ -203,11 +204,11 @@ package final class Node {
             connection.transport?.update(connection)
         }
         failRequests()
-        // Refused messages may wait for the disk or for other nodes to catch up.
+        // Resume dead-lettering, because refused messages may still be waiting for the disk or for other nodes.
         goOnDeadLettering()
         while let task = work.nextTask() {
-            // A caller, a commit or an acknowledgement waits for these tasks; the others only concern messages in
-            // memory.
+            // Finish the tasks that a caller, a commit or an acknowledgement depends on. The others are dropped,
+            // because they only concern messages in memory.
             if case .control(let step) = task { while !step(self) {} }
             if case .endTransaction(let end) = task { while !end.proceed(in: self) {} }
             if case .giveBack(let deliveries) = task {
@@ -255,7 +256,7 @@ package final class Node {
             || alarms.queueScan.isRunning
     }
 
-    /// Asks for a tick after an event outside of one.
+    /// Requests a tick, unless one is running.
     func wakeUnlessTicking() { if !isTicking { wake?() } }
 
     /// Hands the clients' commands to the quorum queues, and does the work of the Raft groups.
@@ -274,9 +275,10 @@ package final class Node {
             turns -= 1
             let share = min(budget, Limits.deliveriesPerTurn)
             guard let classic = queue.stored else { continue }
-            let left = classic.deliver(budget: share)
-            budget -= share - left
-            if left == 0 {
+            let unusedShare = classic.deliver(budget: share)
+            budget -= share - unusedShare
+            // A queue that has used its whole share may have more to deliver, so it gets another turn.
+            if unusedShare == 0 {
                 work.schedule(queue)
             } else {
                 classic.isScheduled = false
@@ -305,7 +307,7 @@ package final class Node {
 
     // MARK: Tasks in slices
 
-    /// The size of a slice of work that usually has this size; see `NodeConfiguration.maxSlice`.
+    /// Caps the usual slice size `size` at `NodeConfiguration.maxSlice`.
     @inline(__always)
     func slice(_ size: Int) -> Int { min(size, configuration.maxSlice) }
 

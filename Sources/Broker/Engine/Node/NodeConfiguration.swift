@@ -40,14 +40,14 @@ package struct NodeConfiguration {
     /// Bytes of memory that may lie unused between messages before these are packed together; nil for a sixteenth of
     /// the memory limit. Packing visits every message, so a small value suits only a node with few of them.
     package var maxIdleBytes: Int?
-    /// Approximate bytes of one slice of a quorum queue's snapshot. One slice is written per tick; until the last one
-    /// the queue applies no commands.
+    /// The approximate size in bytes of one slice of a quorum queue's snapshot. One slice is written per tick, and the
+    /// queue applies no commands until the last slice is written.
     package var snapshotSliceBytes = 1 << 19
     /// The maximum number of items in one slice of any long task, at least 1. The simulators set it so low that even
     /// short tasks take several ticks.
     var maxSlice = Int.max
-    /// Number of this start of a single node, not 0. If the node's quorum queues know a later start, the node takes the
-    /// next number after that.
+    /// The number of this start of a single node; never 0. If the node's quorum queues have recorded a later start, the
+    /// node uses the number after that one instead.
     package var incarnation: UInt64 = 1
     /// The cluster that the node belongs to; nil for a single node.
     package var cluster: ClusterConfiguration?

@@ -1,6 +1,6 @@
 /// The interface through which the control plane runs work on a node's event loop.
 ///
-/// Work crosses over once per request or batch, never per message.
+/// Work is handed to the loop once per request or batch, never per message.
 package protocol NodeLoop: Sendable {
     /// Runs `work` once on the node's loop, then a tick. Passes nil if the node has stopped.
     func perform(_ work: @escaping @Sendable (Node?) -> Void)

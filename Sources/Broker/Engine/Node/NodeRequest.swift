@@ -6,13 +6,13 @@ enum Origin: Hashable {
     case channel(ChannelReference)
     /// The control plane, by the number of its request.
     case control(UInt64)
-    /// The node itself, which needs no answer. A cluster tries until the request has been carried out.
+    /// The node itself, which needs no answer. A cluster retries until the request has been carried out.
     case node
     /// A regular check of the node, which needs no answer. A cluster gives the request up after a while, because it may
     /// be out of date by then. The next check asks again if necessary.
     case check
 
-    /// The connection that asks, to check access to exclusive queues.
+    /// The connection that made the request, if any. It is used to check access to exclusive queues.
     var connection: ConnectionID? {
         if case .channel(let reference) = self { return reference.connection }
         return nil
@@ -40,7 +40,7 @@ enum NodeRequest {
     case unbind(exchange: String, Binding)
     case consume(queue: String, BasicConsume, prefetch: Int)
     case get(queue: String, noAck: Bool)
-    /// Lets a classic queue deliver what it has for its consumers, before one of them is cancelled.
+    /// Precedes the cancellation of a consumer, so that a classic queue first delivers the messages that are due.
     case cancel(queue: String)
     /// Deletes a queue that has lost its owner's connection or its last consumer, or that has expired.
     case reap(queueID: UInt64)
@@ -79,7 +79,7 @@ enum NodeAnswer {
     case declared(queue: String, messages: Int, consumers: Int)
     /// Messages that a purge or a deletion removed.
     case removed(messages: Int)
-    /// The queue is included because the consumer does not keep it alive.
+    /// A consumer has been created. Its queue is included because a consumer does not retain its queue.
     case consuming(Consumer, Queue)
     case got(QueueEntry, Queue)
     case empty

@@ -2,12 +2,13 @@
     /// Deliberate bugs, which tests set to show that their checks find them. A release build has none of them:
     /// `Package.swift` defines `PLANTED_FAULTS` only in debug builds and in the quick build.
     package enum PlantedFault: Sendable {
-        /// A publish whose content comes in a later read is confirmed as soon as its method is there, before any queue
-        /// has the message.
+        /// A publish whose content arrives in a later socket read is confirmed as soon as its method frame arrives,
+        /// before any queue has the message.
         case confirmBeforeEnqueue
         /// An acknowledgement in a commit confirms the message's publish before the disk has the message or the commit.
         case confirmInCommit
-        /// The topology is written again even before its first change, with index 0, and no start can read that index.
+        /// The topology is rewritten to the journal before its first change. It then has index 0, which the node cannot
+        /// read at startup.
         case unreadableFirstIndex
         /// The leader of a quorum queue confirms commands that are only in its own log, before they are committed.
         case answerFromLog
@@ -23,13 +24,15 @@
         case forgetArrivedDeadLetters
         /// A quorum queue requeues deliveries kept for a transaction when the transaction's node is down.
         case forgetPreparations
-        /// A classic queue delivers as new what it may have delivered before a crash, or under another leader.
+        /// A classic queue omits the `redelivered` flag on messages that may have been delivered before a crash or by
+        /// another leader.
         case forgetMarks
         /// Queues expire and drop messages while they may still have an earlier policy.
         case actOnEarlierPolicies
-        /// A quorum queue takes every dead letter that waits for room, as if each were the only one.
+        /// A quorum queue promises the same free space to every dead letter that is waiting for it.
         case promiseRoomTwice
-        /// A full quorum queue that refuses publishes drops its oldest messages for those of a transaction.
+        /// A full quorum queue with `reject-publish` drops its oldest messages to make room for a transaction's
+        /// messages.
         case dropForCommits
     }
 #endif

@@ -9,7 +9,7 @@ struct QueueMemoryScan {
 
     /// The result of the last whole scan.
     private(set) var sums = Sums()
-    /// The scan under way: the queues that it has not read yet, and the sums of the others.
+    /// The scan in progress: the slots that it has not read yet, and the sums so far.
     private var running: (rest: Range<Int>, sums: Sums)?
 
     var isRunning: Bool { running != nil }
@@ -22,7 +22,7 @@ struct QueueMemoryScan {
     /// Reads the next slice; returns whether a scan has ended with it.
     mutating func proceed(_ queues: borrowing SlotList<Queue>) -> Bool {
         guard var (rest, found) = running else { return false }
-        // The list has closed its gaps, so unread queues have moved to the front: begin again.
+        // Start over if the list has been compacted, because unread queues have then moved to the front.
         if rest.upperBound > queues.slots.count {
             rest = queues.slots.indices
             found = Sums()

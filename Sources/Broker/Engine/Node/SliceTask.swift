@@ -2,15 +2,15 @@ internal import WarrenJournal
 
 /// Work too long for one tick, done a slice at a time.
 enum SliceTask {
-    /// Messages that a purge or a deletion removed.
+    /// Frees the messages that a purge or a deletion removed.
     case release(PendingRelease)
-    /// Deliveries of a channel that ended.
+    /// Requeues the deliveries of a channel that has ended.
     case giveBack(Returning)
-    /// A `multiple` settlement of very many deliveries.
+    /// Continues an ack or nack with `multiple` that covers very many deliveries.
     case settle(ChannelReference)
     /// A transaction being committed or rolled back.
     case endTransaction(TransactionEnd)
-    /// Any other work; returns whether it is finished.
+    /// Any other work. The closure does one slice, and returns whether the work is finished.
     case control((Node) -> Bool)
 
     /// Roughly how many entries the next slice handles. The number is larger than a slice if the task needs several.
@@ -19,13 +19,13 @@ enum SliceTask {
         case .release(let removed): removed.count
         case .giveBack(let returning): returning.count
         case .settle, .endTransaction: Limits.sliceEntries
-        // Such work has slices of its own, most of them short.
+        // These tasks choose their own slice size, which is usually small.
         case .control: Limits.sliceEntries / 8
         }
     }
 }
 
-/// Messages being released.
+/// Messages that a purge or a deletion removed from their queue, and that have not been freed yet.
 final class PendingRelease {
     private var removed: RemovedEntries
 
@@ -49,8 +49,8 @@ final class PendingRelease {
     }
 }
 
-/// Deliveries that are being requeued because their channel ended. Those that the client had already settled are
-/// settled instead.
+/// Deliveries that are being requeued because their channel ended. If the client had already acked or rejected a
+/// delivery, that decision is carried out instead.
 final class Returning {
     private var unacked: Unacked
     /// Kept alive here, because the deliveries refer to them without a reference count.
@@ -66,7 +66,7 @@ final class Returning {
 
     var count: Int { unacked.count }
 
-    /// Whether there are still deliveries that the client has settled.
+    /// Whether any of the remaining deliveries was already acked or rejected by the client.
     var hasDecided: Bool {
         guard let decided = unacked.decided, let oldest = unacked.oldest else { return false }
         return oldest.tag <= decided.upTo

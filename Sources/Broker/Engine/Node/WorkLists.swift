@@ -21,7 +21,8 @@ struct WorkLists {
 
     mutating func beginTick() { givenBack = 0 }
 
-    /// Counts deliveries that are to be requeued at once; false if this tick has requeued a slice already.
+    /// Returns whether deliveries may be requeued at once, and if so adds `count` to this tick's total. Returns false
+    /// if this tick has already requeued a slice.
     mutating func mayGiveBack(_ count: Int, slice: Int) -> Bool {
         guard givenBack < slice else { return false }
         givenBack += count

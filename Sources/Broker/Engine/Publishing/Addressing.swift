@@ -5,7 +5,8 @@ internal import WarrenAMQP
 struct Addressing {
     /// The additional routing keys from `CC` and `BCC`, without duplicates.
     private(set) var copies: [[UInt8]] = []
-    /// The keys of `BCC`, each once. They are stored beside the routing key, for the message's dead letters.
+    /// The keys of `BCC`, each once. They are stored beside the routing key, because they are needed again if the
+    /// message is dead-lettered.
     private(set) var blindCopies: [[UInt8]] = []
     /// The content header for the queues: without `BCC`, and with the address of the channel as `reply_to`.
     let header: [UInt8]

@@ -17,8 +17,9 @@ extension Channel {
         case .settled: if others == 0 { noteConfirms() }
         case .refused: settleConfirms(number, through: number, isRefused: true)
         case .mustBeDurable:
-            // An early confirm is allowed only if the publish waits for nothing but the disk. The disk still answers
-            // later, and that answer would otherwise count as one of the other events.
+            // Allow an early confirm (once consumers have acked the message) only if the publish waits for nothing but
+            // the disk. The disk write still completes later, and would otherwise be mistaken for one of the other
+            // awaited events.
             if others == 0, let record = publish.message.record { node.allowEarlyConfirm(number, of: self, record) }
             node.store.confirmWhenDurable(self, publish: number)
         }
@@ -26,8 +27,8 @@ extension Channel {
         return number
     }
 
-    /// Puts a publish on the failover timeline. A mirrored queue's leader does that itself, when its mirrors have the
-    /// message. The publish of another node's client is recorded by that node.
+    /// Records a publish on the failover timeline. Mirrored queues are skipped, because their leader records the
+    /// publish once the mirrors have it. A publish by another node's client is recorded by that node.
     private func record(
         _ publish: Publish, _ outcome: PublishOutcome, except leaders: [MirrorLeader], in recorder: TimelineRecorder
     ) {
@@ -36,7 +37,8 @@ extension Channel {
         recorder.published(to: queues, outcome, in: node)
     }
 
-    /// One of the events that each of these publishes waits for has happened. With `isRefused` they get a `basic.nack`.
+    /// Counts one awaited event, such as a disk write, for each publish in `first...last`. With `isRefused`, these
+    /// publishes will get a `basic.nack`.
     func settleConfirms(_ first: UInt64, through last: UInt64, isRefused: Bool = false) {
         guard phase == .open else { return }
         confirms.settle(first, through: last, refused: isRefused)
@@ -52,7 +54,7 @@ extension Channel {
         }
     }
 
-    /// Sends the confirms of this tick, unless a long body is going out on this channel.
+    /// Sends the confirms of this tick, unless this channel is in the middle of sending a large message body.
     func sendConfirms() {
         guard sending == nil, phase == .open, !isMuted else { return }
         let count = confirms.flush(

@@ -5,8 +5,8 @@ internal import WarrenJournal
 /// `basic.publish` (AMQP 0-9-1 §1.8.3.7): method, content header, body.
 extension Channel {
     /// Handles a publish. Nearly always, its header and its whole body follow in `rest`, and the message is stored
-    /// straight from there. Otherwise it is assembled from the frames as they arrive. A message that is traced or has
-    /// addresses in its properties is always assembled.
+    /// straight from there. Otherwise it is assembled from the frames as they arrive. A message is always assembled if
+    /// it is traced, or uses `CC`, `BCC` or direct reply-to.
     func receivePublish(
         _ frame: ParsedFrame, _ rest: UnsafeRawBufferPointer
     ) throws(ProtocolException) -> Int? {
@@ -30,7 +30,7 @@ extension Channel {
         return try receiveContent(publish.key, on: route, isMandatory: publish.isMandatory, frame, rest, in: node)
     }
 
-    /// A publish that another node has routed for its client.
+    /// Handles a publish that another node has routed and forwarded for its client.
     func receiveRelayPublish(
         _ frame: ParsedFrame, _ rest: UnsafeRawBufferPointer
     ) throws(ProtocolException) -> Int? {
@@ -81,6 +81,7 @@ extension Channel {
         assembly = PublishAssembly(route: route, key: Array(key), isMandatory: isMandatory)
         #if PLANTED_FAULTS
             if node.plantedFault == .confirmBeforeEnqueue, isConfirming {
+                // Confirm the publish before its content has arrived.
                 _ = confirms.publish(waitingFor: 0)
                 noteConfirms()
             }
@@ -220,7 +221,7 @@ extension Channel {
         }
         let publish = whole.publish(on: route)
         if node.topology.isTracing { node.firehose.published(publish, on: self) }
-        // `receivePublish` did not know the queues of the copies.
+        // Check the backlog again, because `receivePublish` did not know the queues that `CC` and `BCC` add.
         if !whole.copies.isEmpty, isBackedUp(publish.route) { connection.pauseReading() }
         #if PLANTED_FAULTS
             // The publish has been confirmed already.
@@ -247,7 +248,7 @@ extension Channel {
         if publish.route.isRelayed, transaction == nil, !node.isLocal(publish) { return refuse(publish) }
         connection.countPublish(bodyBytes: publish.message.bodyBytes, copies: publish.queues.count)
         guard transaction == nil else {
-            // What another node hands over counts when it is committed.
+            // A message in a transaction from another node is counted later, at the commit.
             if !connection.isRelay { counters.publish &+= 1 }
             transaction?.add(publish, in: node)
             return

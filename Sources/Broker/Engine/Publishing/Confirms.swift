@@ -5,9 +5,9 @@
 /// `multiple` up to the first unsettled publish, then one for each settled publish behind it.
 struct Confirms {
     private struct Outstanding {
-        /// What the publish still waits for: 0 means settled.
+        /// The number of events that the publish still waits for; 0 means settled.
         var waitingFor: UInt32
-        /// Already confirmed, out of order.
+        /// Whether the confirm has already been sent, ahead of earlier publishes.
         var isSent = false
         var isRefused = false
     }
@@ -16,11 +16,12 @@ struct Confirms {
     private(set) var lastPublished: UInt64 = 0
     /// All publishes up to here are confirmed.
     private var sent: UInt64 = 0
-    /// Settled publishes directly after `sent`, not confirmed yet.
+    /// The number of consecutive publishes after `sent` that are settled but not yet confirmed.
     private var settledRun: UInt64 = 0
-    /// The publishes after those, up to the last; index 0 is number `sent + settledRun + 1`.
+    /// All publishes after the settled run. Index 0 is publish number `sent + settledRun + 1`.
     private var outstanding = OutstandingRing()
-    /// Publishes settled in this tick that need a frame of their own.
+    /// The publishes settled in this tick that need a frame of their own, because they were refused or settled out of
+    /// order.
     private var settledBeyond: [UInt64] = []
 
     /// Publishes not yet confirmed to the client.
@@ -28,7 +29,7 @@ struct Confirms {
     /// Whether `flush` has something to send.
     var hasUnsent: Bool { settledRun > 0 || !settledBeyond.isEmpty }
 
-    /// Numbers a publish that waits for `count` events, and returns its number.
+    /// Registers a publish that waits for `count` events, and returns its number.
     @inline(__always)
     mutating func publish(waitingFor count: UInt32) -> UInt64 {
         lastPublished &+= 1
@@ -41,7 +42,7 @@ struct Confirms {
         return lastPublished
     }
 
-    /// One of the events that each of the publishes `first...last` waits for has happened.
+    /// Counts one awaited event, such as a disk write, for each publish in `first...last`.
     mutating func settle(_ first: UInt64, through last: UInt64, refused: Bool = false) {
         guard first <= last else { return }
         for number in first...last {
@@ -96,7 +97,8 @@ struct Confirms {
             outstanding.removeFirst()
             sent += 1
         }
-        // Every settled publish has been confirmed, so the first one left still waits.
+        // There is no need to call `advance`: every settled publish has been confirmed, so the first remaining one is
+        // unsettled.
         return confirmed
     }
 

@@ -5,13 +5,13 @@ internal import WarrenJournal
 /// Copies publishes and deliveries to the exchange `amq.rabbitmq.trace` of a virtual host that traces (RabbitMQ,
 /// "Firehose Tracer"). A copy has the message's body, and says in its headers what happened.
 ///
-/// The copies are published in a later task: a delivery is noted in the middle of its queue's work, and a large body
-/// may have to be read back.
+/// The copies are published in a later task, because a delivery is noted in the middle of its queue's work, and a large
+/// body may have to be read back.
 final class Firehose {
     static let exchange = "amq.rabbitmq.trace"
 
     private struct Event {
-        /// Held by one reference.
+        /// The traced message. The event holds one reference to this record.
         let record: RecordPosition
         let host: VirtualHost
         let routingKey: String
@@ -24,7 +24,7 @@ final class Firehose {
 
     init(node: Node) { self.node = node }
 
-    /// A message has been routed. `channel` is nil if it came over the management API.
+    /// Traces a message that has been routed. `channel` is nil if it came over the management API.
     func published(_ publish: Publish, on channel: Channel?) {
         guard let record = publish.message.record else { return }
         note(record, as: "publish." + publish.route.exchange.name, in: publish.route.virtualHost, on: channel) {
@@ -32,7 +32,7 @@ final class Firehose {
         }
     }
 
-    /// A message goes to a consumer, or answers `basic.get`.
+    /// Traces a message that is delivered to a consumer or returned by `basic.get`.
     func delivered(_ entry: QueueEntry, from queue: Queue, on channel: Channel) {
         note(entry.record, as: "deliver." + queue.name, in: queue.virtualHost, on: channel) {
             $0["redelivered"] = .int32(entry.isRedelivered ? 1 : 0)
@@ -43,7 +43,7 @@ final class Firehose {
         _ record: RecordPosition, as routingKey: String, in host: VirtualHost, on channel: Channel?,
         describe: (inout FieldTable) -> Void
     ) {
-        // The client's own node traces what goes over a relay.
+        // Skip relays, because the node that the client is connected to traces those messages.
         guard host.isTracing, channel?.connection.isRelay != true, host.exchanges[Self.exchange]?.bindingCount ?? 0 > 0
         else { return }
         var headers: FieldTable = ["vhost": .string(host.name), "node": .string(node.configuration.name)]
@@ -58,7 +58,7 @@ final class Firehose {
         events.append(Event(record: record, host: host, routingKey: routingKey, headers: headers))
     }
 
-    /// Returns false if a body is still being read back.
+    /// Publishes the copies for all pending events. Returns false if it must wait for a body to be read from disk.
     private func publishAll() -> Bool {
         while let event = events.first {
             if !node.isShuttingDown, node.store.failure == nil {

@@ -2,7 +2,7 @@ internal import WarrenAMQP
 
 /// A content header's payload, split at the properties that the broker changes. All others are copied as they came.
 struct HeaderParts {
-    /// The pairs of the headers table, without the length before them.
+    /// The encoded name-value pairs of the headers table, without the table's length prefix.
     var pairs: [UInt8]?
     var replyTo: [UInt8]?
     var expiration: [UInt8]?
@@ -10,12 +10,13 @@ struct HeaderParts {
     /// Class, weight and size of the body.
     private let start: UnsafeRawBufferPointer
     private let flags: PropertyFlags
-    /// The properties before the headers, between them and `reply_to`, and behind the expiration.
+    /// The unchanged properties: those before `headers`, those between `headers` and `reply_to`, and those after
+    /// `expiration`.
     private let before: UnsafeRawBufferPointer
     private let between: UnsafeRawBufferPointer
     private let after: UnsafeRawBufferPointer
 
-    /// Valid as long as `payload` is.
+    /// Splits a content header. The result points into `payload`, and must not outlive it.
     init(_ payload: UnsafeRawBufferPointer) throws(WireError) {
         var reader = WireReader(payload)
         func part(from remaining: Int, _ reader: borrowing WireReader) -> UnsafeRawBufferPointer {
@@ -51,6 +52,7 @@ struct HeaderParts {
     mutating func setHeaders(_ headers: FieldTable) {
         var writer = WireWriter()
         writer.write(headers)
+        // Drop the table's 4-byte length prefix.
         pairs = Array(writer.bytes.dropFirst(4))
     }
 

@@ -3,7 +3,7 @@ internal import WarrenJournal
 /// Confirms that are sent before the message is on disk. If clients have acknowledged a message in all its queues, a
 /// crash loses nothing (RabbitMQ, "Publisher Confirms": "when it is delivered and acknowledged").
 extension Node {
-    /// Notes in a message's record which publish waits for the disk.
+    /// Stores the channel and the publish number in a message's record, so that `confirmEarly` can confirm the publish.
     @inline(__always)
     func allowEarlyConfirm(_ number: UInt64, of channel: Channel, _ record: RecordPosition) {
         guard store.journal.keepsBytes else { return }
@@ -20,9 +20,11 @@ extension Node {
     }
 }
 
-/// Gives channels numbers by which messages in memory can name them. A number is never 0 and never used again.
+/// Assigns numbers to publishing channels, so that a message record can refer to its channel. A number is never 0 and
+/// is never reused.
 struct Publishers {
-    /// A number has the channel's place in its low 32 bits. The bits above count how often the place was taken.
+    /// The registered channels. The low 32 bits of a number are its index in this array, and the high bits count how
+    /// often that index has been used.
     private var places: [(number: UInt64, channel: Channel?)] = []
     private var free: [Int] = []
 

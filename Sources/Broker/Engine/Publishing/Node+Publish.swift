@@ -1,7 +1,8 @@
 internal import WarrenJournal
 
 /// Puts messages into queues. Every publish takes this path: a client's, a commit's, a dead letter, and one of the
-/// management API. It cannot fail any more: `Channel.receivePublish` and `Node+ControlPublish.swift` do the checks.
+/// management API. Nothing here throws, because `Channel.receivePublish` and `Node+ControlPublish.swift` have already
+/// validated the message.
 extension Node {
     /// Takes a message to its queues, and registers what a client's confirm waits for. The queues take over the
     /// reference to its record.
@@ -18,7 +19,7 @@ extension Node {
         publish.route.exchange.counters.publishOut &+= UInt64(publish.queues.count)
     }
 
-    /// `publish` without the counters.
+    /// Does the same as `publish`, but does not update the statistics.
     @inline(__always)
     func place(_ publish: Publish, from publisher: PublishOrigin) -> PublishOutcome {
         if let record = publish.message.record, !isPlain(publish.route) {
@@ -46,7 +47,8 @@ extension Node {
 
     // MARK: Other nodes and quorum queues
 
-    /// Sends a message straight to its receivers. It is lost if this node fails first, and then has no confirm.
+    /// Sends a message straight to its receivers. If this node fails before the message arrives, the message is lost
+    /// and is never confirmed.
     private func send(_ record: RecordPosition, of publish: Publish, from publisher: PublishOrigin) -> PublishOutcome {
         let receivers = publish.queues.receivers
         var local = publish
@@ -78,7 +80,8 @@ extension Node {
     /// Puts a message into the outboxes of its receivers. It reaches them even if this node crashes; see `RollForward`.
     private func post(_ publish: Publish, from publisher: PublishOrigin) -> PublishOutcome {
         var targets: [(outbox: TransactionOutbox, ids: [UInt64])] = []
-        // The places of the homes in `targets`. Each quorum queue has an outbox of its own.
+        // The index in `targets` of each home node's outbox. Quorum queues are not listed, because each has its own
+        // outbox.
         var places: [UInt32: Int] = [:]
         var local = publish
         local.queues.removeAll { !$0.isLocal }
@@ -105,7 +108,7 @@ extension Node {
             if case .commit(let end, _) = publisher {
                 end.post(message, to: outbox, isDeadLetter: publish.route.kind == .deadLetter)
             } else if let committing {
-                // A commit has caused the dead letter, and hands it over with its own messages.
+                // This dead letter was caused by a commit, so it is handed over together with that commit's messages.
                 committing.post(message, to: outbox, isDeadLetter: true)
             } else {
                 outbox.add(deadLetter: message)
@@ -139,7 +142,8 @@ extension Node {
         if publish.route.kind == .keptDeadLetter {
             return publish.queues.contains { $0.classic?.isFull(forBodyBytes: publish.message.bodyBytes) == true }
         }
-        // Only a client's publish may make room. Other publishes can happen in the middle of a queue's deliveries.
+        // Only a client's publish may trigger deliveries to make room, because other publishes can happen while a queue
+        // is already delivering.
         if case .client = publisher {
             for queue in publish.queues { queue.classic?.makeRoom(forBodyBytes: publish.message.bodyBytes) }
         }
@@ -149,16 +153,16 @@ extension Node {
     /// Enqueues a message that some queues refuse. The other queues take it first, and then the refusing queues may
     /// dead-letter it.
     private func enqueueWhereRoom(_ record: RecordPosition, of publish: Publish) {
-        let taking = publish.queues.filter { !$0.refuses(publish.message) }
-        let dying = publish.queues.filter { $0.limits.deadLettersRefused && $0.refuses(publish.message) }
-        publish.route.exchange.counters.publishOut &-= UInt64(publish.queues.count - taking.count)
+        let accepting = publish.queues.filter { !$0.refuses(publish.message) }
+        let deadLetteringQueues = publish.queues.filter { $0.limits.deadLettersRefused && $0.refuses(publish.message) }
+        publish.route.exchange.counters.publishOut &-= UInt64(publish.queues.count - accepting.count)
         // As in RabbitMQ, a queue counts the publishes that it refuses too.
         for queue in publish.queues where queue.refuses(publish.message) { queue.counters.publish &+= 1 }
-        if !taking.isEmpty {
+        if !accepting.isEmpty {
             store.memory.retain(record)
-            put(record, publish.message, into: taking)
+            put(record, publish.message, into: accepting)
         }
-        for queue in dying { deadLetterRefused(record, by: queue) }
+        for queue in deadLetteringQueues { deadLetterRefused(record, by: queue) }
         store.release(record)
     }
 
@@ -184,26 +188,26 @@ extension Node {
     private func putDurably(_ record: RecordPosition, into queues: [Queue], _ bodyBytes: UInt32, _ expiry: UInt64)
         -> Bool
     {
-        var durable = 0
+        var durableCount = 0
         var hasOwnExpiries = false
-        var journaled = QueueEntry.flags(journaledIn: store.openSegment())
-        if MessageRecord.isChunked(store.memory.bytes(of: record)) { journaled |= QueueEntry.chunked }
+        var journaledFlags = QueueEntry.flags(journaledIn: store.openSegment())
+        if MessageRecord.isChunked(store.memory.bytes(of: record)) { journaledFlags |= QueueEntry.chunked }
         for queue in queues {
             let isDurable = queue.isDurable
-            if isDurable { durable += 1 }
+            if isDurable { durableCount += 1 }
             if queue.limits.messageTTL != nil { hasOwnExpiries = true }
             queue.enqueue(
-                record, bodyBytes: bodyBytes, flags: isDurable ? journaled : QueueEntry.persistent, expiry: expiry)
+                record, bodyBytes: bodyBytes, flags: isDurable ? journaledFlags : QueueEntry.persistent, expiry: expiry)
         }
-        guard durable > 0 else { return false }
-        store.journal(record, in: queues, durable: durable, expiry: expiry, hasOwnExpiries: hasOwnExpiries)
+        guard durableCount > 0 else { return false }
+        store.journal(record, in: queues, durable: durableCount, expiry: expiry, hasOwnExpiries: hasOwnExpiries)
         return true
     }
 
-    /// Returns a message that no queue takes if it is mandatory, and drops it otherwise. Its confirm follows the return
-    /// (RabbitMQ, "Publisher Confirms": "the broker will confirm once the exchange verifies a message won't route to
-    /// any queue"). A direct reply counts as unroutable too, as in RabbitMQ 3: it is delivered, and returned if it is
-    /// mandatory.
+    /// Handles an unroutable message: sends it back with `basic.return` if it is mandatory, and drops it otherwise. Its
+    /// confirm follows the return (RabbitMQ, "Publisher Confirms": "the broker will confirm once the exchange verifies
+    /// a message won't route to any queue"). A direct reply counts as unroutable too, as in RabbitMQ 3: it is
+    /// delivered, and returned if it is mandatory.
     private func unroutable(_ message: PublishedMessage, on route: CachedRoute, from channel: Channel?) {
         if message.isMandatory, let channel, let record = message.record {
             statistics.messages.returnUnroutable &+= 1

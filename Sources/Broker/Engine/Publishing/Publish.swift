@@ -18,20 +18,21 @@ struct Publish {
 
 /// What a full queue does with a message.
 enum PublishKind: UInt16 {
-    /// The queue follows its overflow mode, but takes the message of a commit in any case.
+    /// The queue follows its overflow mode, but always accepts a message of a committed transaction.
     case ordinary
-    /// The queue follows its overflow mode, also in a commit.
+    /// The queue follows its overflow mode, even if the message is part of a commit.
     case deadLetter
-    /// The queue refuses it in every overflow mode, and its source offers it again later.
+    /// The queue refuses the message in every overflow mode. The source queue keeps the dead letter and retries later.
     case keptDeadLetter
 }
 
 /// A message in the node's store, with the properties that queues must know.
 struct PublishedMessage {
-    /// Carries one reference. Nil if the message was not stored, because no queue takes it and it need not be returned.
+    /// The stored message, with one reference that belongs to this value. Nil if the message was not stored, because no
+    /// queue takes it and it need not be returned.
     let record: RecordPosition?
     let bodyBytes: Int
-    /// `delivery_mode` 2.
+    /// Whether `delivery_mode` is 2.
     let isPersistent: Bool
     /// Milliseconds to live, from the `expiration` property.
     var lifetime: UInt64?
@@ -43,9 +44,10 @@ struct PublishedMessage {
 enum PublishOrigin {
     /// A client, outside a transaction.
     case client(Channel)
-    /// The node itself, which waits for a confirm: for the management API, or for a dead letter that its queue keeps.
+    /// The node itself, when it needs a confirm: for a publish through the management API, or for a dead letter that
+    /// stays in its source queue until it is confirmed.
     case control
-    /// The node itself, which waits for no answer: for a copy of the firehose, or for a direct reply.
+    /// The node itself, when it needs no confirm: for a firehose copy or a direct reply.
     case notice
     /// A transaction that is being committed, with its channel if that is open.
     case commit(TransactionEnd, Channel?)
@@ -61,8 +63,8 @@ enum PublishOrigin {
         }
     }
 
-    /// Whether queues must accept the message even when full, because a client's commit is atomic. Dead letters travel
-    /// in commits too, but may be refused, or they could grow a full queue without limit.
+    /// Whether queues must accept the message even when full, because a client's commit is atomic. Dead letters can be
+    /// part of a commit too, but they may be refused, because they could otherwise grow a full queue without limit.
     @inline(__always)
     func mustArrive(on route: CachedRoute) -> Bool {
         guard case .commit(let end, _) = self else { return false }
@@ -72,7 +74,7 @@ enum PublishOrigin {
 
 /// The result of a publish for the queues on this node.
 enum PublishOutcome: Hashable {
-    /// The confirm need not wait for them.
+    /// The confirm need not wait for the local queues.
     case settled
     /// The confirm must wait for the disk.
     case mustBeDurable
@@ -80,7 +82,7 @@ enum PublishOutcome: Hashable {
     case refused
 }
 
-/// Gets one copy of a message for queues that are not local.
+/// A destination that is sent one copy of a message whose queues are not local.
 enum Receiver {
     /// Another node, for some of its classic queues.
     case home(RelayedQueue, [Queue])
@@ -97,7 +99,8 @@ extension [Queue] {
             case .classic: break
             case .quorum(let quorum): quorumQueues.append(.quorum(quorum))
             case .relayed(let relayed):
-                // Only the last group of a home has room.
+                // Queues are grouped by home node, at most `Limits.relayQueues` per group. Only a node's last group can
+                // still have room.
                 if let place = homes.lastIndex(where: { $0.first.home == relayed.home }),
                     homes[place].queues.count < Limits.relayQueues
                 {

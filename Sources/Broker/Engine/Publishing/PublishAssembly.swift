@@ -1,22 +1,23 @@
 internal import WarrenAMQP
 internal import WarrenJournal
 
-/// A publish whose content comes in several frames. The body goes to its final place as it comes: into its record,
-/// or above `Limits.chunkBytes` into chunks that become a message only when the last one is whole.
+/// A publish whose content comes in several frames. Each part of the body is copied straight to its final place in the
+/// message's record. A body larger than `Limits.chunkBytes` goes into chunks instead, which become a message only when
+/// the last chunk is complete.
 struct PublishAssembly {
-    /// The route; nil for a message from another node to a consumer here.
+    /// The route; nil for a delivery that another node sends to a consumer on this node.
     let route: CachedRoute?
     /// The key for the record; see `MessageRecord`.
     private var key: [UInt8]
     let isMandatory: Bool
     private(set) var header: [UInt8]?
-    /// More routing keys, from the header.
+    /// The additional routing keys from the `CC` and `BCC` headers.
     private(set) var copies: [[UInt8]] = []
     private(set) var bodyBytes = 0
     private var isPersistent = false
     /// Milliseconds to live, if any.
     private var lifetime: UInt64?
-    /// Bytes of the body that have come.
+    /// The number of body bytes received so far.
     private(set) var received = 0
     private var record: RecordPosition?
     private var shape: MessageRecord.Shape?
@@ -31,7 +32,7 @@ struct PublishAssembly {
 
     private var isChunked: Bool { bodyBytes > Limits.chunkBytes }
     var isWhole: Bool { header != nil && received == bodyBytes }
-    /// Whether its chunks go to the journal one by one.
+    /// Whether each chunk of the body is written to the journal as soon as it has arrived.
     var isWrittenAsItComes: Bool { body != 0 }
 
     /// Takes the content header of a publisher's message, and does what its properties ask for; see `Addressing`.
@@ -63,14 +64,14 @@ struct PublishAssembly {
             "invalid message: its properties have \(bytes) bytes; \(Limits.headerBytes) fit into a frame")
     }
 
-    /// Takes a content header as it is.
+    /// Stores a content header unchanged, and allocates the message's record.
     mutating func begin(
         header payload: UnsafeRawBufferPointer, scan: ContentHeaderScan, lifetime: UInt64?, in node: Node,
         isTransactional: Bool = false
     ) {
         self.lifetime = lifetime
         header = Array(payload)
-        // Checked against `Limits.messageBytes` before.
+        // The size has already been checked against `Limits.messageBytes`.
         bodyBytes = Int(clamping: scan.bodySize)
         isPersistent = scan.deliveryMode == 2
         let fresh = node.store.memory.allocate(
@@ -81,7 +82,8 @@ struct PublishAssembly {
         let shape = MessageRecord.shape(of: bytes)
         self.shape = shape
         guard isChunked else { return }
-        // Each chunk is written to the disk while the next one comes.
+        // If the message will be journaled, register its body now, so that each chunk can be written while the next one
+        // arrives.
         if isPersistent, node.store.journal.keepsBytes, let route,
             route.queues(for: payload).contains(where: { Self.isJournaled(for: $0, isTransactional: isTransactional) })
         {
@@ -109,7 +111,7 @@ struct PublishAssembly {
         }
     }
 
-    /// Takes the next part of the body; false when there is more than was announced.
+    /// Appends the next part of the body. Returns false if the body would be longer than the header announced.
     mutating func append(_ payload: UnsafeRawBufferPointer, in node: Node) -> Bool {
         guard let record, let shape, received + payload.count <= bodyBytes else { return false }
         guard let start = payload.baseAddress else { return true }
@@ -139,7 +141,8 @@ struct PublishAssembly {
         return true
     }
 
-    /// Memory of the record and of the chunks that have begun. The record has room for the whole body before it comes.
+    /// The memory allocated so far for the record and its chunks. A body without chunks counts in full from the start,
+    /// because the record reserves space for it.
     var heldBytes: Int {
         guard let header else { return 0 }
         let recordBytes = MessageRecord.byteCount(

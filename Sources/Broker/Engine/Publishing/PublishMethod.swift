@@ -2,8 +2,8 @@ internal import WarrenAMQP
 
 /// The arguments of `basic.publish`, read in place.
 struct PublishMethod {
-    /// Exchange and routing key as they came: two short strings with their length bytes. In a stored key the keys of
-    /// `BCC` follow.
+    /// The exchange and the routing key in wire format: two short strings with their length bytes. In the key of a
+    /// stored message, they are followed by the keys of `BCC`.
     let key: UnsafeRawBufferPointer
     let exchange: UnsafeRawBufferPointer
     let routingKey: UnsafeRawBufferPointer

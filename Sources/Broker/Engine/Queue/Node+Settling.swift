@@ -3,10 +3,10 @@ internal import WarrenJournal
 /// Messages that leave a queue, or come back to it.
 extension Node {
 
-    /// Removes an acknowledged message. If no other queue has it and it is not on disk yet, its publisher is confirmed
-    /// at once: a crash loses nothing (RabbitMQ, "Publisher Confirms": "when it is delivered and acknowledged"). During
-    /// a commit the publisher waits for the disk, because a crash may undo the commit and everything that it has
-    /// published.
+    /// Removes an acknowledged message. If no other queue has it and it is not on disk yet, the publish is confirmed at
+    /// once, because a crash can no longer lose anything (RabbitMQ, "Publisher Confirms": "when it is delivered and
+    /// acknowledged"). During a commit the publisher waits for the disk, because a crash may undo the commit and
+    /// everything that it has published.
     @inline(__always)
     func acknowledge(_ entry: QueueEntry, of queue: Queue) {
         guard mayConfirmEarly else { return drop(entry, of: queue) }
@@ -23,7 +23,7 @@ extension Node {
         return committing == nil
     }
 
-    /// Removes a message from a queue for any other reason. Its publisher waits for the disk.
+    /// Removes a message from a queue without confirming its publish early, so the confirm waits for the disk.
     @inline(__always)
     func drop(_ entry: QueueEntry, of queue: Queue) {
         if !entry.isCold { MessageRecord.setPublish(0, by: 0, of: store.memory.bytes(of: entry.record)) }
@@ -59,7 +59,7 @@ extension Node {
             case .requeue where !queue.isDeleted: queue.requeue(entry)
             case .discard: reject(entry, of: queue)
             case .ack: acknowledge(entry, of: queue)
-            // The queue is deleted.
+            // The queue has been deleted, so the message cannot be requeued.
             case .requeue: drop(entry, of: queue)
             }
         }

@@ -4,8 +4,8 @@ internal import WarrenAMQP
 ///
 /// Every node of a cluster has a `Queue` for every queue. The messages are in its `contents`.
 final class Queue {
-    /// What holds a queue's messages. It refers back to its queue without keeping it alive, so a list or a callback must
-    /// keep the `Queue` itself, or check that it is not deleted.
+    /// What holds a queue's messages. The contents do not retain their `Queue`, so code that stores them for later must
+    /// also retain the `Queue`, or check that it has not been deleted.
     enum Contents {
         /// The messages are on this node.
         case classic(ClassicQueue)
@@ -38,7 +38,7 @@ final class Queue {
 
     private(set) var consumers = SlotList<Consumer>(\.queuePosition)
     private var hadConsumer = false
-    /// Deliveries that this node's channels hold unacknowledged, without the relayed and the stale ones.
+    /// The number of unacknowledged deliveries on this node's channels, excluding those counted in `relayedUnacked`.
     @exclusivity(unchecked) var unackedCount = 0
     @exclusivity(unchecked) var unackedBytes = 0
     @exclusivity(unchecked) var unackedPersistentBytes = 0
@@ -49,9 +49,11 @@ final class Queue {
     /// Messages that were taken for a `basic.get` or for the management API, and have not been handed to a client yet.
     var pendingGets = 0
 
-    /// Requests that wait for the first message, for dead letters, or for the next leader.
+    /// Requests that cannot be answered yet, because they wait for the message at the head of the queue, for
+    /// dead-lettering, or for the next leader.
     private var postponed: [PendingRequest] = []
-    /// Deletions that the home has carried out. They are answered once this node applies them too.
+    /// Requests to delete the queue that its home node has already carried out. They are answered once this node has
+    /// applied the deletion too.
     var deletionsAwaited: [(origin: Origin, answer: NodeAnswer)] = []
 
     @exclusivity(unchecked) var counters = MessageCounters()
@@ -175,8 +177,8 @@ final class Queue {
         }
     }
 
-    /// Sends a settlement to the queue's home or leader. `Node.settle` does this node's part. Returns false if the
-    /// queue has forgotten the delivery, so that the settlement has no effect.
+    /// Sends an ack, requeue or discard to the queue's home node or leader. The local bookkeeping is done separately,
+    /// by `Node.settle`. Returns false if the queue has forgotten the delivery, so that the settlement has no effect.
     @inline(__always) @discardableResult
     func forward(_ settlement: Settlement, of delivery: UnackedDelivery, on channel: Channel) -> Bool {
         switch contents {
@@ -210,7 +212,8 @@ final class Queue {
 
     /// Puts a message back at its position, without marking it redelivered.
     func putBack(_ entry: QueueEntry) {
-        // Only release the message: another node requeues its own deliveries, and a deleted queue accepts none.
+        // If the message cannot be put back here, just release it. Another node requeues the deliveries that it made,
+        // and a deleted queue accepts no messages.
         guard let classic, !isDeleted, !entry.isRelayed else {
             return mirroring == nil ? node.drop(entry, of: self) : node.store.forget(entry)
         }
@@ -226,7 +229,8 @@ final class Queue {
     /// Whether the only consumer subscribed as exclusive.
     var hasExclusiveConsumer: Bool { consumers.count == 1 && consumers.first?.isExclusive == true }
 
-    /// Whether unacknowledged deliveries or consumers refer to the queue. They do not keep it alive.
+    /// Whether unacknowledged deliveries or consumers refer to the queue. These references do not retain the queue, so
+    /// the node must keep a deleted queue in memory until they are gone.
     @inline(__always)
     var isReferenced: Bool { unackedCount + relayedUnacked > 0 || !consumers.isEmpty }
 
@@ -257,7 +261,7 @@ final class Queue {
         }
     }
 
-    /// Tells the queue's home or leader that a consumer stops while its channel stays open.
+    /// Tells the queue's home node or leader that a consumer has been cancelled while its channel stays open.
     func forwardCancel(of consumer: Consumer) {
         switch contents {
         case .classic: break

@@ -21,8 +21,9 @@ struct QueueEntry: BitwiseCopyable {
     /// Bit in `flags`: another node delivered the message; see `init(deliveryTag:relay:record:bodyBytes:flags:)`. Also
     /// set for `disowned` deliveries.
     static let relayed: UInt32 = 64
-    /// Bit in `flags` of an unacknowledged delivery: changes each time this node stops leading the queue, so that older
-    /// deliveries are recognised.
+    /// Bit in `flags` of an unacknowledged delivery: the parity of the leadership term in which this node made the
+    /// delivery. The queue's `termFlag` flips each time this node stops leading it, so a mismatch reveals a stale
+    /// delivery.
     static let oddTerm: UInt32 = 128
     /// The bits of `flags` from this position upwards hold the low 24 bits of the number of the journal segment that
     /// contains the message. These identify the segment, because a journal never has that many segments at once.
@@ -37,9 +38,9 @@ struct QueueEntry: BitwiseCopyable {
     /// Identifies the message in its queue and determines its position: lower sequences are delivered first. A requeued
     /// message keeps its sequence.
     ///
-    /// A sequence has two parts. The arrival numbers the queue's messages in the order in which they were enqueued. The
-    /// level is how far the message's priority is below the queue's highest; in a queue without priorities it is 0, and
-    /// the sequence is the arrival.
+    /// A sequence has two parts. The arrival number counts the queue's messages in the order in which they were
+    /// enqueued. The level is how far the message's priority is below the queue's highest; in a queue without
+    /// priorities it is 0, and the sequence equals the arrival number.
     let sequence: UInt64
     /// The record's position in memory, or its location in the journal if the entry is cold.
     private let place: UInt64
@@ -131,7 +132,7 @@ struct QueueEntry: BitwiseCopyable {
     var journaledBodyBytes: Int { isChunked ? 0 : Int(bodyBytes) }
     /// Bytes of the body if the message is persistent, otherwise 0.
     var persistentBytes: Int { flags & Self.persistent != 0 ? Int(bodyBytes) : 0 }
-    /// The low 24 bits of the segment's number.
+    /// The low 24 bits of the number of the journal segment that contains the message.
     @inline(__always)
     var segment: UInt32 { flags >> Self.segmentShift }
 
@@ -170,13 +171,14 @@ struct QueueEntry: BitwiseCopyable {
         return moved
     }
 
-    /// A delivery from an earlier term of this node as the queue's leader: only the current leader has the message now.
+    /// The same delivery, marked as made in an earlier term of this node as the queue's leader. Settling it only
+    /// releases its record, because the message now belongs to the current leader.
     var disowned: QueueEntry {
         QueueEntry(
             sequence: sequence, place: place, bodyBytes: bodyBytes, flags: flags | Self.relayed, detail: Self.noRelay)
     }
 
-    /// The same message, no longer counted for its journal segment.
+    /// The same message without the `journaled` flag, so that it no longer counts as live in its journal segment.
     var uncounted: QueueEntry {
         var forgotten = self
         forgotten.flags &= ~Self.journaled

@@ -11,7 +11,8 @@ extension QueueLimits {
             guard let other = policy.number(setting).map({ Int(clamping: $0) }) else { return number }
             return number.map { min($0, other) } ?? other
         }
-        /// Caps the policy's time at 100 years: longer ones could overflow the clock.
+        /// The shorter of the argument's and the policy's time. The policy's time is capped at 100 years, because a
+        /// longer one could overflow the clock.
         func sooner(_ milliseconds: UInt64?, _ setting: String) -> UInt64? {
             guard let other = policy.number(setting).map({ UInt64(clamping: min($0, Expiration.maxMilliseconds)) })
             else {
@@ -31,9 +32,9 @@ extension QueueLimits {
             merged.deadLettersRefused = overflow == "reject-publish-dlx"
         }
         if policy.doubt != nil {
-            // It is unknown which policy applies. The right one may refuse or dead-letter messages, so the arguments
-            // alone must not drop any. The length limit and the TTLs of an operator policy still apply, so that a
-            // client cannot evade them by its choice of a queue name.
+            // It is unknown which policy applies. The correct policy might refuse or dead-letter messages, so the queue
+            // must not drop any based on its arguments alone. The length limit and the TTLs of an operator policy still
+            // apply, so that a client cannot evade them by its choice of a queue name.
             merged.rejectsPublishes = true
             merged.deadLettersRefused = false
             merged.messageTTL = sooner(nil, "message-ttl")
@@ -57,7 +58,7 @@ extension DeadLetterTarget {
 }
 
 extension Policy {
-    /// A setting that is a whole number and not negative.
+    /// The value of a setting; nil if it is missing, negative or not an integer.
     func number(_ setting: String) -> Int64? {
         guard let number = definition[setting]?.integer, number >= 0 else { return nil }
         return number

@@ -2,8 +2,8 @@ internal import WarrenManagementModel
 
 /// How many connections and channels each vhost and user has, on all nodes.
 ///
-/// A node tells the others of each change of a count that has a limit. Clients that connect to several nodes in the
-/// same moment can exceed a limit, as in RabbitMQ.
+/// Whenever a count that has a limit changes, the node sends it to the other nodes. Clients that connect to several
+/// nodes at the same moment can exceed a limit, as in RabbitMQ.
 struct ClientCounts {
     enum Kind: UInt8 {
         case vhostConnections, userConnections, userChannels
@@ -41,7 +41,8 @@ struct ClientCounts {
         if isShared { changed.insert(key) }
     }
 
-    /// A setting has changed. If it is a limit, the other nodes need the count from now on.
+    /// Called when a setting has changed. If the setting is a limit, this schedules the counts that it limits to be
+    /// sent to the other nodes.
     mutating func limitChanged(_ id: Setting.ID) {
         guard isShared else { return }
         if id.kind == .vhostLimit { changed.insert(Key(.vhostConnections, id.vhost)) }

@@ -32,8 +32,8 @@ extension Connection {
             "number of channels opened for user '\(user)' has reached the maximum allowed user limit of (\(limit))")
     }
 
-    /// Throws unless the user may publish with this exchange and routing key. `route` is their route, if there is one.
-    /// It remembers the last connection that was allowed, until settings or the topology change.
+    /// Throws unless the user may publish with this exchange and routing key. To skip repeated checks, `route`
+    /// remembers the last connection that passed, until the settings or the topology change.
     @inline(__always)
     func checkPublish(_ publish: PublishMethod, on route: CachedRoute?) throws(ProtocolException) {
         guard route?.allowed != id, !isRelay else { return }
@@ -51,7 +51,7 @@ extension Connection {
         try rights.checkPublish(to: route.exchange.name, copies: copies.map { String(decoding: $0, as: UTF8.self) })
     }
 
-    /// Counts the connection and its channels for the limits, after their number has changed.
+    /// Updates this connection's share of `ClientCounts`, after it or one of its channels has opened or closed.
     func recount(isOpen: Bool = true) {
         guard !isRelay else { return }
         let now = isOpen ? (connections: 1, channels: channels.count) : (connections: 0, channels: 0)

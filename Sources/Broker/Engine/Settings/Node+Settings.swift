@@ -29,8 +29,8 @@ extension Node {
         topology.clearLimitsAndPermissions(of: id.name)
         guard user(named: id.name) == nil else { return .done }
         // order-free: sorted below
-        let own = connections.values.filter { !$0.isRelay && $0.user.utf8.elementsEqual(id.name.utf8) }
-        for connection in own.sorted(by: { $0.id < $1.id }) where connection.phase != .closing {
+        let userConnections = connections.values.filter { !$0.isRelay && $0.user.utf8.elementsEqual(id.name.utf8) }
+        for connection in userConnections.sorted(by: { $0.id < $1.id }) where connection.phase != .closing {
             connection.fail(ProtocolException(.connectionForced, "user '\(id.name)' is deleted"))
             noteDirty(connection)
         }
@@ -54,13 +54,13 @@ extension Node {
 
     // MARK: Journal and snapshots
 
-    /// The changes that recreate the settings of a vhost, or of the whole broker. They also record that guest or its
-    /// permission has been deleted, because a replay starts with both.
+    /// The changes that recreate the settings of a vhost, or of the whole broker. If the user guest or its permission
+    /// was deleted, they include that deletion, because both exist by default when a replay starts.
     func settingChanges(of host: VirtualHost?) -> [IndexedChange] {
         let table = host?.settings ?? topology.settings
         let guest = Setting.ID(host == nil ? .user : .permission, vhost: host?.name ?? "", name: Users.guest)
-        let gone: [TopologyChange] = table.has(guest.kind, guest.name) ? [] : [.clearSetting(guest)]
-        return (gone + table.all.map(TopologyChange.setSetting)).map { (topology.index, $0) }
+        let guestRemoval: [TopologyChange] = table.has(guest.kind, guest.name) ? [] : [.clearSetting(guest)]
+        return (guestRemoval + table.all.map(TopologyChange.setSetting)).map { (topology.index, $0) }
     }
 
     /// Clears the settings that a snapshot does not have. Guest and its permissions stay, unless the snapshot clears

@@ -2,12 +2,12 @@ internal import WarrenAMQP
 internal import WarrenManagementModel
 internal import WarrenPattern
 
-/// What one user may do in one vhost, until settings change (RabbitMQ, "Access Control": authorisation). Both AMQP and
-/// the management API use these checks.
+/// What one user may do in one vhost (RabbitMQ, "Access Control": authorisation). An instance is valid until the
+/// settings change. Both AMQP and the management API use these checks.
 final class Rights {
     /// The names that one regular expression of a permission allows.
     struct Rule {
-        /// Nil for all names, or for none.
+        /// Nil if the rule allows all names or none; `allowsAll` tells which.
         private let pattern: Pattern?
         let allowsAll: Bool
 
@@ -29,7 +29,7 @@ final class Rights {
 
     /// The `Topology.settingsVersion` that the rights are valid for.
     let version: UInt64
-    /// Whether no publish needs a check.
+    /// Whether the user may publish to any exchange with any routing key, so that publishes need no check.
     let publishesAnywhere: Bool
     /// Whether the `user_id` of a message may name another user (RabbitMQ, "Validated User-ID").
     let impersonates: Bool
@@ -41,7 +41,7 @@ final class Rights {
     /// The last exchange that `write` allowed, so that a publisher with many different routing keys does not need a
     /// match for each.
     private var writable: Destination?
-    /// The steps of matching that are left for the request or the publish that is being checked.
+    /// How many more pattern-matching steps the current check may spend.
     private var budget = Pattern.Budget()
     /// The topic permissions that were needed so far, by exchange.
     private var topics = NameTable<(write: Rule, read: Rule)>()
@@ -91,8 +91,8 @@ final class Rights {
         try check(key: key, on: exchange, isPublish: true)
     }
 
-    /// Throws unless the user may also use the keys of `CC` and `BCC`. A message can have thousands, so they share the
-    /// limit of one match.
+    /// Throws unless the user may also use the keys of `CC` and `BCC`. A message can have thousands, so together they
+    /// get only the step budget of a single match.
     func checkPublish(to exchange: String, copies: [String]) throws(ProtocolException) {
         budget = Pattern.Budget(steps: Pattern.maxSteps)
         for key in copies { try check(key: key, on: exchange, isPublish: true) }
@@ -120,7 +120,8 @@ final class Rights {
     }
 
     private func check(key: String, on exchange: String, isPublish: Bool) throws(ProtocolException) {
-        // An exchange that is not there may be declared before the request is carried out.
+        // Apply the topic permission to a missing exchange too, because it may be declared before the request is
+        // carried out.
         guard case .topicPermission(let permission)? = host.settings[.topicPermission, user, detail: exchange],
             host.exchanges[exchange].map({ $0.settings.kind == .topic }) ?? true
         else { return }
@@ -129,7 +130,8 @@ final class Rights {
         try check(isPublish ? rules.write : rules.read, key, "topic '\(key)' in exchange '\(exchange)'")
     }
 
-    /// An expression that reaches the limit of matching allows nothing, and the refusal names that expression.
+    /// Throws unless the rule allows `name`. If matching exceeds the step budget, access is refused too, and the error
+    /// names the expression.
     private func check(_ rule: Rule, _ name: String, _ object: @autoclosure () -> String) throws(ProtocolException) {
         var cause = ""
         do throws(Pattern.LimitReached) {
@@ -143,8 +145,8 @@ final class Rights {
 }
 
 extension TopicPermissionInfo {
-    /// An expression with the names of the user and of the vhost in place of their variables. The names are escaped, so
-    /// a dot or another special character in them matches only itself.
+    /// The permission's regular expression with `{username}` and `{vhost}` replaced by the actual names. The names are
+    /// escaped, so a dot or another special character in them matches only itself.
     func expanded(_ expression: KeyPath<TopicPermissionInfo, String>) -> String {
         func literal(_ name: String) -> String {
             name.unicodeScalars.map { "\\^$.|?*+()[]{}-".unicodeScalars.contains($0) ? "\\\($0)" : "\($0)" }.joined()

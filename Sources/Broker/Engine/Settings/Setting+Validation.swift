@@ -32,7 +32,7 @@ extension Setting {
             throw .invalid(resource, Self.unrecognised(limit, in: "limits"))
         case .globalParameter(let parameter):
             guard parameter.name == GlobalParameter.clusterName else { break }
-            // It is a part of `connection.start`, which must fit into the smallest frame.
+            // The cluster name is sent in `connection.start`, which must fit into the smallest frame.
             guard let name = parameter.value.stringValue, name.utf8.count <= Limits.shortStringBytes else {
                 throw .refused(resource, reason: "the name of the cluster is text of up to 255 bytes")
             }
@@ -50,6 +50,7 @@ extension Setting {
                 let pairs = unknown.map { "{\(JSONValue.string($0.key).erlangTerm),\($0.value.erlangTerm)}" }
                 throw .invalid(resource, "[\(pairs.joined(separator: ","))] are not recognised policy settings")
             }
+            // Called only to throw if the policy is invalid.
             _ = try Policy(checking: policy)
             policy.isOperator = true
             stored = .operatorPolicy(policy)
@@ -61,20 +62,20 @@ extension Setting {
     }
 
     private static func hashed(_ user: UserInfo, _ resource: String) throws(EndpointError) -> UserInfo {
-        let named = user.hashingAlgorithm ?? PasswordHash.Algorithm.sha256.rawValue
-        guard let algorithm = PasswordHash.Algorithm(rawValue: named) else {
+        let algorithmName = user.hashingAlgorithm ?? PasswordHash.Algorithm.sha256.rawValue
+        guard let algorithm = PasswordHash.Algorithm(rawValue: algorithmName) else {
             let known = PasswordHash.Algorithm.allCases.map(\.rawValue).joined(separator: ", ")
-            throw .refused(resource, reason: "hashing_algorithm '\(named)' is unknown: use one of \(known)")
+            throw .refused(resource, reason: "hashing_algorithm '\(algorithmName)' is unknown: use one of \(known)")
         }
         guard user.password == nil || user.passwordHash.isEmpty else {
             throw .refused(resource, reason: "both_password_and_password_hash_are_provided")
         }
         // An empty password means that the user has no password, and must not allow a login.
         let fresh = user.password.flatMap { $0.isEmpty ? nil : PasswordHash(password: $0, algorithm: algorithm) }
-        guard let hash = fresh ?? PasswordHash(base64: user.passwordHash, algorithm: named) else {
+        guard let hash = fresh ?? PasswordHash(base64: user.passwordHash, algorithm: algorithmName) else {
             throw .refused(resource, reason: "password_hash is not base64")
         }
-        return UserInfo(name: user.name, passwordHash: hash.base64, hashingAlgorithm: named, tags: user.tags)
+        return UserInfo(name: user.name, passwordHash: hash.base64, hashingAlgorithm: algorithmName, tags: user.tags)
     }
 
     private static func check(_ expressions: [String], _ resource: String) throws(EndpointError) {

@@ -36,7 +36,7 @@ struct SettingTable: Sendable {
         if !details.isEmpty { kinds[id.kind]?[id.name] = details }
     }
 
-    /// A limit of the vhost or of a user; nil if there is none, or a negative one.
+    /// The value of a limit of the vhost, or of `user` if given. Nil if the limit is not set or is negative.
     func limit(_ name: String, ofUser user: String? = nil) -> Int? {
         switch self[user == nil ? .vhostLimit : .userLimit, user ?? "", detail: name] {
         case .vhostLimit(let limit)?, .userLimit(let limit)?: limit.value < 0 ? nil : limit.value

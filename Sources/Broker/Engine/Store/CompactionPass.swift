@@ -1,26 +1,28 @@
 internal import WarrenJournal
 
-/// One pass over the oldest segments. Each is read back whole. Records that are still needed are copied to the
-/// journal's end, and the entries of their messages get the new location.
+/// One compaction pass over the journal's oldest segments. It reads each segment, copies the records that are still
+/// needed to the journal's end, and points their queue entries to the new location.
 ///
-/// A message that moves between its queue and a client meanwhile is not found, so its segment stays until a later pass.
+/// The pass misses a message that moves between its queue and a client in the meantime. That message's segment then
+/// stays until a later pass.
 final class CompactionPass {
     private var segments: ArraySlice<SegmentSize>
+    /// Whether to compact all the segments, instead of stopping once the journal is small enough.
     private let isWhole: Bool
     private var attempt = 0
     private var contents: SegmentContents?
     private var nextRecord = 0
-    /// Whether a segment stays, because a message in it was not found.
+    /// Whether a segment could not be emptied, because a message in it was not found.
     private var hasLeftSome = false
     private var copiedBytes = 0
     /// `MessageStore.keptBytes` when the pass began.
     let keptBytes: Int
-    /// Unacknowledged deliveries whose messages are in this segment.
+    /// Unacknowledged deliveries whose messages are in the current segment.
     private var held: [MessageName: (channel: ChannelReference, tag: UInt64)] = [:]
     private var step = Step.begin
     /// Whether the pass is waiting for another operation, which calls `resume` when it is done.
     private var isParked = false
-    /// The pass waits for room on the disk.
+    /// Whether the pass is waiting for free disk space.
     private var lacksRoom = false
 
     private enum Step {
@@ -68,8 +70,8 @@ final class CompactionPass {
             node.store.failure == nil
         else { return end(in: node) }
         guard node.store.space.mayCopy(size.bytes) else {
-            // Wait instead of ending the pass. Only a complete pass learns how much is needed, so the next one would
-            // copy in vain.
+            // Wait for disk space instead of ending the pass. Only a complete pass corrects the estimate of how many
+            // bytes are needed, and without that the next pass would copy the same records in vain.
             isParked = true
             lacksRoom = true
             return
@@ -95,7 +97,8 @@ final class CompactionPass {
         step = .begin
     }
 
-    /// Collects the unacknowledged deliveries of the segment: they cannot be looked up by the names of their messages.
+    /// Fills `held` for the current segment. This is needed because channels cannot look up a delivery by its
+    /// `MessageName`.
     private func collectUnacked(in node: Node) {
         isParked = true
         nextRecord = 0
@@ -106,8 +109,8 @@ final class CompactionPass {
             { [self] node, entry, queue, channel, tag in
                 guard entry.isJournaled(in: segment) else { return nil }
                 if queue.isDeleted || entry.isRelayed || queue.isStale(entry) {
-                    // A delivery of a deleted queue does not survive a restart, nor does one from an earlier term of
-                    // this node as leader: only the current leader has that message. Neither is counted any more.
+                    // Do not copy this message, and stop counting it as needed. Either its queue is deleted, or it was
+                    // delivered in an earlier term of this node as leader and only the current leader stores it.
                     node.store.unkeep(entry)
                     return entry.uncounted
                 }
@@ -126,12 +129,12 @@ final class CompactionPass {
             return
         }
         let start = node.store.journal.appended
-        var records = node.slice(Limits.rewrittenPerSlice)
+        var recordBudget = node.slice(Limits.rewrittenPerSlice)
         var bytes = Limits.rewrittenBytesPerSlice
-        while nextRecord < contents.recordCount, records > 0, bytes > 0 {
+        while nextRecord < contents.recordCount, recordBudget > 0, bytes > 0 {
             let written = contents.withRecord(nextRecord) { write($0, in: node) }
             bytes -= written.bytes
-            records -= max(1, written.names)
+            recordBudget -= max(1, written.names)
             nextRecord += 1
         }
         copiedBytes += Int(node.store.journal.appended.rawValue - start.rawValue)
@@ -179,16 +182,16 @@ final class CompactionPass {
         return (publish.message.count, publish.nameCount)
     }
 
-    /// The entry of a message that has been copied.
+    /// Returns the entry with the message's new journal location, and updates the record in memory if there is one.
     private func moved(_ entry: QueueEntry, from old: JournalLocation, to new: JournalLocation, in node: Node)
         -> QueueEntry
     {
         if !entry.isCold {
             let bytes = node.store.memory.bytes(of: entry.record)
-            let known = MessageRecord.location(of: bytes)
-            if known == old {
+            let recordedLocation = MessageRecord.location(of: bytes)
+            if recordedLocation == old {
                 MessageRecord.setLocation(new, of: bytes)
-            } else if known != new {
+            } else if recordedLocation != new {
                 // The message was copied to another location for other queues, and the record cannot store both.
                 MessageRecord.setLocation(.none, of: bytes)
             }

@@ -9,19 +9,20 @@ final class Defragmentation {
     private var isRunning = false
     /// Whether the present pass has relocated a message.
     private var hasRelocated = false
-    /// Wasted bytes that the last pass could not regain.
+    /// Wasted bytes that the last pass could not free.
     private var immovable = 0
 
     init(_ store: MessageStore) { self.store = store }
 
-    /// Begins a pass over all ready and unacknowledged messages if more memory is wasted than messages take.
+    /// Begins a pass over all ready and unacknowledged messages if the wasted memory exceeds both the memory that
+    /// messages use and the configured allowance.
     func beginIfWorthIt() {
         guard !isRunning else { return }
         let live = store.memory.liveBytes
-        let idle = store.memory.occupiedBytes - live
-        immovable = min(immovable, idle)
+        let wastedBytes = store.memory.occupiedBytes - live
+        immovable = min(immovable, wastedBytes)
         let allowed = store.node.configuration.maxIdleBytes ?? store.node.configuration.memoryLimit / Limits.idlePart
-        guard idle - immovable > max(live, allowed) else { return }
+        guard wastedBytes - immovable > max(live, allowed) else { return }
         isRunning = true
         hasRelocated = false
         let replyQueues: [Queue?] = store.node.waitingReplies.queues
@@ -44,8 +45,8 @@ final class Defragmentation {
                 node.visitUnacked({ [self] _, entry, _, _, _ in relocated(entry) }) { [self] _ in
                     isRunning = false
                     // If nothing was relocated, defragmentation cannot free this memory: later checks ignore it.
-                    let left = store.memory.occupiedBytes - store.memory.liveBytes
-                    immovable = hasRelocated ? 0 : left
+                    let stillWasted = store.memory.occupiedBytes - store.memory.liveBytes
+                    immovable = hasRelocated ? 0 : stillWasted
                 }
                 return true
             })
@@ -79,12 +80,13 @@ final class Defragmentation {
         return entry.warmed(at: record)
     }
 
-    /// The entry with a record of its own: a copy, if other queues have the message too. Nil if that must wait.
+    /// Returns the entry with a record that no other queue shares, copying the record if necessary. Nil if the record
+    /// cannot be copied yet.
     func unshared(_ entry: QueueEntry) -> QueueEntry? {
         guard store.memory.references(to: entry.record) > 1 else { return entry }
         let old = store.memory.bytes(of: entry.record)
-        // While the publisher waits for the disk, an early confirm counts all references to a shared record, so the
-        // record must not be split.
+        // Do not copy the record while its publisher waits for the disk. The publish is confirmed early if all queues
+        // release the record first, and a copy would make the reference count too low.
         guard MessageRecord.publish(of: old).publisher == 0 || MessageRecord.location(of: old) < store.journal.readable
         else {
             return nil

@@ -4,11 +4,11 @@ internal import WarrenJournal
 /// An event that waits until the journal is durable up to a position.
 struct DurabilityWaiter {
     enum Event {
-        /// Publishes of a channel are confirmed.
+        /// Confirms a run of publishes.
         case confirms(ConfirmRun)
-        /// A change of the topology is answered.
+        /// Answers the request for a topology change.
         case answer(Origin, NodeAnswer)
-        /// A transaction is committed.
+        /// Continues a transaction's commit.
         case commit(TransactionEnd)
         /// An outbox may hand over its transactions up to this number.
         case posted(TransactionOutbox, UInt64)
@@ -52,7 +52,7 @@ extension DurabilityWaiter.Event {
     }
 }
 
-/// Publishes of one channel that follow each other, and wait for the same write.
+/// Consecutive publishes of one channel whose confirms wait for the same write.
 final class ConfirmRun {
     let channel: Channel
     let first: UInt64

@@ -9,7 +9,7 @@ final class Eviction {
     private var nextQueue = 0
     /// Whether a pass over the unacknowledged deliveries is under way.
     private var isEvictingUnacked = false
-    /// When the last such pass was due, in units of `Limits.evictionWindows` memory checks.
+    /// The period in which the last such pass was due. A period lasts `Limits.evictionWindows` memory checks.
     private var lastPass: UInt64 = 0
 
     init(_ store: MessageStore) { self.store = store }
@@ -21,22 +21,23 @@ final class Eviction {
         let hasMore = node.rollForward.evict(&budget)
         let queues = node.topology.queues.slots
         guard !queues.isEmpty else { return hasMore }
-        let kept = min(Limits.keptWarmBytes, node.configuration.warmBytesInForce / 2 / queues.count)
+        let warmBytesPerQueue = min(Limits.keptWarmBytes, node.configuration.warmBytesInForce / 2 / queues.count)
         for _ in 0..<min(Limits.evictingQueuesPerTick, queues.count) {
             nextQueue = nextQueue < queues.count ? nextQueue : 0
-            if queues[nextQueue]?.stored?.evict(keeping: kept, budget: &budget) == true { return true }
+            if queues[nextQueue]?.stored?.evict(keeping: warmBytesPerQueue, budget: &budget) == true { return true }
             nextQueue += 1
         }
         return hasMore
     }
 
-    /// Evicts unacknowledged messages in slices, once in `Limits.evictionWindows` memory checks. Many of them reach the
-    /// disk only after their delivery.
+    /// Evicts unacknowledged messages in slices, once in `Limits.evictionWindows` memory checks. This is needed because
+    /// many messages reach the disk only after their delivery, and so cannot be evicted when they are sent.
     func evictUnacked(inMemoryCheck number: UInt64) {
-        // Compares periods, because the caller skips a check while it counts very many queues.
+        // Compare periods instead of testing for an exact multiple, because the caller skips a check while it counts
+        // very many queues.
         guard number / Limits.evictionWindows > lastPass else { return }
         lastPass = number / Limits.evictionWindows
-        // A commit may be reading some of them back.
+        // Skip the pass during a commit, which may be reading some of these messages back from disk.
         guard store.isEvicting, !isEvictingUnacked, store.openCommits == 0 else { return }
         isEvictingUnacked = true
         store.node.visitUnacked({ [self] _, entry, _, _, _ in
@@ -56,8 +57,8 @@ final class Eviction {
             store.bodies.evictChunks(of: entry.record)
             return entry
         }
-        // The message was copied for other queues but not for this one, so only its old location is valid for this
-        // entry.
+        // Compaction may have copied the message for other queues only. `location` is then not valid for this entry, so
+        // the message stays in memory.
         guard entry.isJournaled(in: location.segment) else { return entry }
         store.release(entry.record)
         return entry.evicted(at: location)
@@ -68,13 +69,13 @@ extension MessageStore {
     /// The entry to keep for a sent delivery: cold if memory is short and the message is on disk.
     @inline(__always)
     func entryToHold(_ entry: QueueEntry) -> QueueEntry {
-        // The chunks of a large body are still to be sent.
+        // A large body is not evicted here, because its chunks have yet to be sent.
         guard isEvicting, entry.isJournaled, !entry.isChunked else { return entry }
         return eviction.evicted(entry) ?? entry
     }
 }
 
 extension NodeConfiguration {
-    /// The bytes of messages in memory above which those that are on disk are evicted.
+    /// The eviction threshold in bytes. While messages take more memory than this, those that are on disk are evicted.
     var warmBytesInForce: Int { warmBytes ?? memoryLimit / Limits.warmPart }
 }

@@ -2,8 +2,8 @@ internal import WarrenJournal
 
 /// Bounds the journal's size. It removes the oldest segments once nothing in them is needed.
 ///
-/// If a few old messages keep many segments, a `CompactionPass` copies their records to the journal's end. A settlement
-/// refers to a message, not to a location, so it applies to the copies too.
+/// If a few old messages prevent many segments from being removed, a `CompactionPass` copies their records to the
+/// journal's end. A settlement refers to a message, not to a location, so it applies to the copies too.
 final class JournalSpace {
     /// Unowned: the store outlives its parts.
     private unowned(unsafe) let store: MessageStore
@@ -13,7 +13,7 @@ final class JournalSpace {
     /// removed.
     private(set) var damagedThrough: UInt64?
     private var pass: CompactionPass?
-    /// No pass begins before the journal has grown to this size.
+    /// The size that the journal must exceed before the next pass may begin.
     private var nextPassBytes = 0
     /// Bytes that the last whole pass has copied, and `MessageStore.keptBytes` when it began.
     private var lastPass = (copiedBytes: 0, keptBytes: 0)
@@ -24,8 +24,8 @@ final class JournalSpace {
 
     // MARK: Removing
 
-    /// Notes that recovery found damage. All segments up to this one are copied and removed, so that the next start
-    /// finds none.
+    /// Notes that recovery found damage. All segments up to `segment` will be compacted and removed, so that the next
+    /// start finds no damage.
     func foundDamage(through segment: UInt64?) { damagedThrough = segment }
 
     /// Frees what it can after a start, once all messages are back in their queues.
@@ -51,14 +51,14 @@ final class JournalSpace {
         // cluster's topology is a Raft group.
         let topologyFloor = node.cluster == nil ? store.topology.floor : .max
         let floor = min(topologyFloor, node.replicas.floor ?? .max)
-        let below = store.journal.segmentSizes.last { $0.segment <= last && $0.segment < floor }
-        if let below {
-            // A later call removes them, when the disk has got this far.
-            removal = (below.segment, store.journal.appended)
+        let lastRemovable = store.journal.segmentSizes.last { $0.segment <= last && $0.segment < floor }
+        if let lastRemovable {
+            // A later call removes the segments, once everything journaled so far is durable.
+            removal = (lastRemovable.segment, store.journal.appended)
             return
         }
-        // Segments are removed oldest first, so these block all later ones. Compare the cost of a rewrite with the size
-        // of the whole journal.
+        // The oldest segment is needed only for the topology or a Raft group, and blocks the removal of all later
+        // segments. Rewrite that data if it is small compared with the whole journal.
         let size = damagedThrough == nil ? store.journal.byteCount : .max
         #if PLANTED_FAULTS
             if node.plantedFault == .unreadableFirstIndex, last >= topologyFloor {
@@ -96,7 +96,7 @@ final class JournalSpace {
         guard node.alarms.isDiskShort else {
             return max(segmentBytes * Limits.minJournalSegments, needed * Limits.journalFactor)
         }
-        // Publishers are blocked by the disk alarm, so even a little garbage is worth compacting.
+        // The disk alarm is blocking publishers, so even a little garbage is worth compacting.
         let others = store.topology.byteCount + node.replicas.all.reduce(0) { $0 + $1.neededBytes }
         return needed + others + max(segmentBytes * 2, needed / Limits.shortDiskPart)
     }
@@ -111,7 +111,7 @@ final class JournalSpace {
         let isWorthIt = damagedThrough != nil || size > allowance
         let isDue = isWorthIt && size > nextPassBytes
         guard always || isDue else { return }
-        // New records go to later segments, and what the disk has not written yet cannot be read.
+        // Leave out the open segment, which still takes records, and segments that are not fully on disk yet.
         let end = min(store.journal.segment, store.journal.readable.segment)
         let old = store.journal.segmentSizes.filter { $0.segment < end }
         guard !old.isEmpty else { return }
@@ -124,7 +124,8 @@ final class JournalSpace {
     /// Whether the disk has room for copies of this many bytes. The old records are removed only afterwards.
     func mayCopy(_ byteCount: Int) -> Bool { byteCount < roomForCopies }
 
-    /// Bytes on the disk that copies may take; negative if the disk is nearly full. It visits every Raft group.
+    /// The disk space in bytes that compaction may use for copies; negative if the disk is nearly full. Computing it
+    /// visits every Raft group.
     var roomForCopies: Int {
         let configuration = node.configuration
         guard let free = configuration.storage.freeBytes else { return .max }
@@ -133,8 +134,8 @@ final class JournalSpace {
 
     /// Whether the journal is small enough once all segments before this one are removed.
     func isRoomEnough(before segment: UInt64) -> Bool {
-        let left = store.journal.segmentSizes.reduce(0) { $0 + ($1.segment < segment ? 0 : $1.bytes) }
-        return left <= allowance / 2
+        let remainingBytes = store.journal.segmentSizes.reduce(0) { $0 + ($1.segment < segment ? 0 : $1.bytes) }
+        return remainingBytes <= allowance / 2
     }
 
     func isRunning(_ pass: CompactionPass) -> Bool { self.pass === pass }
@@ -143,7 +144,7 @@ final class JournalSpace {
     func ended(_ pass: CompactionPass, hasLeftSome: Bool, copiedBytes: Int?) {
         self.pass = nil
         if let copiedBytes { lastPass = (copiedBytes, pass.keptBytes) }
-        // Some segments could not be emptied. Try again when the journal has grown by a segment.
+        // If some segments could not be emptied, try again only when the journal has grown by a segment.
         nextPassBytes = hasLeftSome ? store.journal.byteCount + node.configuration.segmentBytes : 0
     }
 }

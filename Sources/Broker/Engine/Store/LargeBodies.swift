@@ -2,7 +2,7 @@ internal import WarrenBasics
 internal import WarrenJournal
 
 /// Bodies over `Limits.chunkBytes`, which are stored in chunks. Each chunk is a record of its own in the journal,
-/// written as soon as it has come, and read back when it is sent. A chunk takes effect only when a message's record
+/// written as soon as it has arrived, and read back when it is sent. A chunk takes effect only when a message's record
 /// refers to its body.
 final class LargeBodies {
     /// Unowned: the store outlives its parts.
@@ -27,8 +27,8 @@ final class LargeBodies {
     /// Notes an id that recovery found in the journal, so that new ids are higher.
     func reserve(_ id: UInt64) { lastID = max(lastID, id) }
 
-    /// Gives the body of a message an id. The id is unique because it follows the size of the journal, which only
-    /// grows.
+    /// Gives the body of a message an id. Ids are unique even across restarts, because each is at least the journal's
+    /// current position, which only grows.
     func register(_ record: RecordPosition) -> UInt64 {
         lastID = max(lastID + 1, store.journal.appended.rawValue)
         records[lastID] = record
@@ -50,8 +50,8 @@ final class LargeBodies {
         return store.journal.location
     }
 
-    /// Journals the chunks that are not journaled yet, before the message that names them. Stops when `limit` bytes
-    /// wait for the disk. Returns whether all chunks are journaled.
+    /// Journals the chunks that are not journaled yet, before the message that names them. Stops once `limit` bytes are
+    /// waiting to be written. Returns whether all chunks are journaled.
     @discardableResult
     func journalChunks(
         of position: RecordPosition, _ shape: MessageRecord.Shape, pendingBytes limit: Int = .max
@@ -106,7 +106,8 @@ final class LargeBodies {
             return nil
         }
         waiters[chunk.location] = [ready]
-        // Retained until the chunk has been read, and until this returns: the storage may answer at once.
+        // Retain the record twice: once until the chunk has been read, and once until this function returns, because
+        // the read may complete synchronously.
         store.memory.retain(record, by: 2)
         defer { store.release(record) }
         let count = MessageRecord.chunkBytes(index, of: shape.bodyBytes)
@@ -125,7 +126,8 @@ final class LargeBodies {
         let bytes = UnsafeRawPointer(store.memory.bytes(of: record))
         let shape = MessageRecord.shape(of: bytes)
         let missing = (0..<shape.chunkCount).first { MessageRecord.chunk($0, of: bytes, shape).memory == nil }
-        // If the storage answers at once, `ready` has already continued the caller's work.
+        // Return false even if the read completes synchronously, because `ready` has then already continued the
+        // caller's work.
         if let missing, let ready { _ = chunkMemory(missing, of: record, shape, ready: ready) }
         return missing == nil
     }
@@ -221,7 +223,7 @@ final class LargeBodies {
         guard number < UInt64(shape.chunkCount) else { return 0 }
         var chunk = MessageRecord.chunk(Int(number), of: bytes, shape)
         guard chunk.location == record.location else { return 0 }
-        // Count the copy before the old record is forgotten.
+        // Count the copy as needed before the old record stops being counted.
         let location = journalChunk(part, Int(number), of: id)
         store.unkeep(bodyBytes: part.count, in: record.location.segment)
         chunk.location = location

@@ -12,8 +12,8 @@ internal import WarrenJournal
 ///     38  flags            2 bytes
 ///     40  key, header, then the body; or, above `Limits.chunkBytes`, the body's id and a table of its chunks
 ///
-/// The parts are stored as they are sent, so that a delivery is three copies. The journal stores everything after the
-/// first 24 bytes as it is, so that journaling is one copy.
+/// The key, header and body are stored in wire format, so a delivery needs only three memory copies. The journal stores
+/// everything after the first 24 bytes unchanged, so journaling needs only one.
 enum MessageRecord {
     /// Bytes of the fields that exist only in memory.
     static let memoryBytes = 24
@@ -112,7 +112,8 @@ enum MessageRecord {
     /// The shape of a message as the journal holds it; nil if the bytes are malformed.
     static func shape(journaled message: UnsafeRawBufferPointer) -> Shape? {
         guard message.count >= fixedBytes, let start = message.baseAddress else { return nil }
-        // The fields that exist only in memory are missing here, and `shape(of:)` does not read them.
+        // The journal omits the in-memory fields. Pointing before the buffer is safe, because `shape(of:)` never reads
+        // them.
         let shape = shape(of: start - memoryBytes)
         guard shape.bodyBytes >= 0, UInt64(shape.bodyBytes) <= Limits.messageBytes,
             shape.journaledBytes == message.count
@@ -141,7 +142,8 @@ enum MessageRecord {
         record.storeBytes(of: fields, as: MemoryFields.self)
     }
 
-    /// The publish that waits for the disk, and its channel's number in `Node.publishers`; 0 for none.
+    /// The publish whose confirm waits for the disk: its channel's number in `Node.publishers` (0 for none), and its
+    /// sequence number.
     @inline(__always)
     static func publish(of record: UnsafeRawPointer) -> (publisher: UInt64, number: UInt64) {
         let fields = record.load(as: MemoryFields.self)
@@ -174,7 +176,7 @@ enum MessageRecord {
         }
     }
 
-    /// The id that the journal's chunks have for this body; 0 until it gets one.
+    /// The id that links a large body to its chunk records in the journal; 0 until one is assigned.
     static func bodyID(of record: UnsafeRawPointer, _ shape: Shape) -> UInt64 {
         UInt64(littleEndian: record.loadUnaligned(fromByteOffset: shape.bodyOffset, as: UInt64.self))
     }

@@ -3,15 +3,15 @@ internal import WarrenJournal
 
 /// Writes the records of messages. `RecordKind` describes their fields.
 extension MessageStore {
-    /// Journals a message that has just been put into some queues, in one record for all durable ones. With
-    /// `hasOwnExpiries` the record says for each queue when the message expires there.
+    /// Journals a message that has just been put into some queues, in one record for all durable ones. `durable` is the
+    /// number of those queues. With `hasOwnExpiries`, the record has a separate expiry for each queue.
     @inline(__always)
     func journal(
         _ record: RecordPosition, in queues: [Queue], durable: Int, expiry: UInt64, hasOwnExpiries: Bool = false
     ) {
         let bytes = memory.bytes(of: record)
         let shape = MessageRecord.shape(of: bytes)
-        // The chunks of a large body are written before the message, if they are not yet.
+        // Any chunks of a large body that are not journaled yet must be written before the message.
         if shape.isChunked { bodies.journalChunks(of: record, shape) }
         let count = shape.journaledBytes
         let nameBytes = MessageName.byteCount + (hasOwnExpiries ? 8 : 0)
@@ -53,8 +53,9 @@ extension MessageStore {
             guard bodies.journalChunks(of: entry.record, shape, pendingBytes: Limits.rewritingPendingBytes) else {
                 return nil
             }
-            // Only the chunks are evicted. The record stays in memory because it holds their locations. Its own
-            // location shows when they are on disk and may be evicted.
+            // Only the chunks are evicted. The record stays in memory because it holds their locations. Set the
+            // record's location to that of the latest journal write, so that eviction can tell when the chunks are on
+            // disk.
             MessageRecord.setLocation(journal.location, of: memory.bytes(of: entry.record))
             var spilled = entry
             spilled.flags |= QueueEntry.chunked
@@ -105,7 +106,7 @@ extension MessageStore {
         for name in names { name.write(to: &writer) }
     }
 
-    /// Journals that all ready messages of a queue have ended.
+    /// Journals that all ready messages of a queue have been purged.
     func journalPurge(of classic: ClassicQueue) {
         let queue: Queue = classic.queue
         guard journal.keepsBytes, queue.isDurable else { return }
@@ -124,8 +125,8 @@ extension MessageStore {
         append(.begunAnew, number: queue.id)
     }
 
-    /// Adds a record of `kind`. In a commit of several slices it is of `kindInCommit`, and begins with the commit's
-    /// number.
+    /// Adds a record of `kind`. If `commit` is given, adds a record of `kindInCommit` instead, which begins with that
+    /// commit number.
     @inline(__always)
     private func append(
         _ kind: RecordKind, or kindInCommit: RecordKind, ofCommit commit: UInt64?, byteCount: Int
@@ -138,7 +139,8 @@ extension MessageStore {
 
     // MARK: Clocks
 
-    /// An expiry on the node's clock as nanoseconds since 1970, which mean the same after a restart and on other nodes.
+    /// Converts an expiry from the node's clock to nanoseconds since 1970, so that it stays valid after a restart and
+    /// on other nodes.
     @inline(__always)
     func wallExpiry(_ expiry: UInt64) -> UInt64 {
         expiry == QueueEntry.never ? expiry : expiry &+ node.configuration.clockOffset

@@ -2,7 +2,7 @@ internal import WarrenJournal
 
 /// Copies messages into memory and out of it. A new record has one reference.
 extension MessageStore {
-    /// Puts a message that was read back into memory.
+    /// Allocates an in-memory record for a message that was read from the journal.
     func allocate(readBack publish: PublishRecord, at location: JournalLocation) -> RecordPosition {
         let record = memory.allocate(MessageRecord.memoryBytes + publish.message.count)
         let bytes = memory.bytes(of: record)
@@ -38,7 +38,7 @@ extension MessageStore {
         return (record, shape)
     }
 
-    /// Copies a body from one piece into its record: in one piece too, or in chunks.
+    /// Copies a contiguous body into its record, splitting it into chunks if the record is chunked.
     func storeBody(_ body: UnsafeRawBufferPointer, in record: RecordPosition) {
         guard let source = body.baseAddress else { return }
         let target = memory.bytes(of: record)
@@ -56,7 +56,7 @@ extension MessageStore {
         }
     }
 
-    /// Makes the record of a message that the broker publishes itself. Its body is still to be stored.
+    /// Makes the record of a message that the broker publishes itself. The caller must store the body afterwards.
     func allocate(key: [UInt8], header: [UInt8], bodyBytes: Int) -> RecordPosition {
         let isChunked = bodyBytes > Limits.chunkBytes
         let record = memory.allocate(
@@ -74,7 +74,7 @@ extension MessageStore {
     func copyBody(of old: RecordPosition, to new: RecordPosition) {
         let shape = shape(of: old)
         guard !shape.isChunked else { return bodies.shareChunks(of: old, with: new) }
-        // A journal of format 1 has large bodies in one piece too.
+        // The old body may be large although it is not chunked, if it comes from a journal of format 1.
         storeBody(
             UnsafeRawBufferPointer(start: memory.bytes(of: old) + shape.bodyOffset, count: shape.bodyBytes), in: new)
     }
@@ -103,8 +103,8 @@ extension MessageStore {
     private func withGatheredBytes<Result>(
         _ bytes: UnsafeRawPointer, _ shape: MessageRecord.Shape, _ body: (UnsafeRawBufferPointer) -> Result
     ) -> Result? {
-        let before = shape.bodyOffset
-        var whole = [UInt8](repeating: 0, count: before + shape.bodyBytes)
+        let bodyStart = shape.bodyOffset
+        var whole = [UInt8](repeating: 0, count: bodyStart + shape.bodyBytes)
         let isWhole = whole.withUnsafeMutableBytes { target -> Bool in
             guard let start = target.baseAddress else { return false }
             let end = MessageRecord.begin(

@@ -5,8 +5,8 @@ internal import WarrenJournal
 /// A node's messages, in memory and in the journal.
 ///
 /// Queues hold only entries. An entry names a record in `memory`, or a location in the journal if the message is cold.
-/// The store writes records to the journal in batches, tells the events that wait for the disk, and counts which parts
-/// of the journal are still needed. Its parts keep their own state:
+/// The store writes records to the journal in batches, triggers the events that wait for those writes, and counts which
+/// parts of the journal are still needed. Its parts keep their own state:
 ///
 /// - `bodies` holds large bodies in chunks,
 /// - `eviction` and `defragmentation` free memory,
@@ -29,7 +29,7 @@ final class MessageStore {
     private(set) lazy var space = JournalSpace(self)
     private(set) lazy var topology = TopologyJournal(self)
 
-    /// Whether memory for messages is short, so that messages which are on disk leave it.
+    /// Whether memory for messages is short, so that messages which are on disk are evicted from memory.
     @exclusivity(unchecked) private(set) var isEvicting = false
 
     // What the journal must keep.
@@ -39,11 +39,11 @@ final class MessageStore {
     @exclusivity(unchecked) private(set) var keptBytes = 0
 
     // What goes into the next batch.
-    /// Messages that have ended in this tick.
+    /// Messages that have ended (left their queues for good) in this tick.
     @exclusivity(unchecked) private var ended: [MessageName] = []
 
     // Commits of several slices.
-    /// How many of them have begun and are not complete.
+    /// How many multi-slice commits have begun and are not complete.
     private(set) var openCommits = 0
     private(set) var lastCommit: UInt64 = 0
     /// The number of the commit whose slice is being written.
@@ -52,14 +52,15 @@ final class MessageStore {
     private var endedInCommit: [MessageName] = []
 
     // What waits for the disk.
-    /// In the order of their positions.
+    /// The events that wait for a write, ordered by journal position.
     @exclusivity(unchecked) private var waiters = Deque<DurabilityWaiter>()
-    /// The last waiter, if more publishes may still join it. It is closed once its records are being written, so that
-    /// they do not wait for later publishes.
+    /// The confirms of the last waiter, while more publishes may still join them. It becomes nil once their records are
+    /// being written, so that those confirms do not have to wait for later publishes.
     @exclusivity(unchecked) private var openRun: ConfirmRun?
     private var awaitingBacklog: [(Node) -> Void] = []
     private var onAllWritten: (() -> Void)?
-    /// Records that nothing waits for are written after a moment, so that more of them share one write.
+    /// Whether the flush timer is running. It delays records that nothing waits for, so that more of them share one
+    /// write.
     private var isFlushTimerSet = false
     private var isFlushDue = false
     /// The position after the record of `journalStart`.
@@ -113,7 +114,8 @@ final class MessageStore {
         writer.write(number)
     }
 
-    /// Lets a Raft group add its records. Without a disk `write` is not called: nothing would read them back.
+    /// Lets a Raft group add its records. If the node has no disk, `write` is not called, because the records would
+    /// never be read back.
     func appendRecords(_ write: (inout Journal) -> Void) {
         if journal.keepsBytes { write(&journal) }
     }
@@ -122,7 +124,8 @@ final class MessageStore {
     @inline(__always)
     func openSegment() -> UInt64 { journal.openSegment() }
 
-    /// Without a disk: counts a persistent message, so that its confirm waits for the storage as it would for a disk.
+    /// Simulates writing a persistent message on a node that has no disk, so that its confirm still waits for the
+    /// storage.
     func pass(byteCount: Int) { journal.pass(byteCount: byteCount) }
 
     /// Whether the disk is so far behind that publishers must wait.
@@ -134,7 +137,8 @@ final class MessageStore {
 
     // MARK: What the journal must keep
 
-    /// Counts messages or chunks in a segment, each with `bodyBytes` bytes. The segment stays until they are gone.
+    /// Counts messages or chunks in a segment, each with `bodyBytes` bytes. The segment is not removed until `unkeep`
+    /// has been called for each of them.
     @inline(__always)
     func keep(_ count: Int = 1, bodyBytes: Int, in segment: UInt64) {
         segmentUse.add(count, to: segment)
@@ -172,13 +176,14 @@ final class MessageStore {
     @inline(never)
     private func noteEnd(_ entry: QueueEntry, _ queue: Queue) {
         unkeep(entry)
-        // A deleted queue's messages end with it.
+        // The removal needs no record if the queue is deleted, or if the message would not survive a restart anyway.
         guard !queue.isDeleted, entry.survives else { return }
         let name = MessageName(queue: queue.id, sequence: entry.sequence)
         if currentCommit == nil { ended.append(name) } else { endedInCommit.append(name) }
     }
 
-    /// Removes a message whose removal need not be journaled, or already has been. Its publisher gets no early confirm.
+    /// Removes a message whose removal need not be journaled, or already has been. If its confirm is waiting for the
+    /// disk, the removal does not send that confirm early.
     @inline(__always)
     func forget(_ entry: QueueEntry) {
         if entry.isJournaled { unkeep(entry) }
@@ -187,7 +192,8 @@ final class MessageStore {
         release(entry.record)
     }
 
-    /// Journals this tick's dead letters for other nodes, then in one record the messages that have ended.
+    /// Journals this tick's dead letters for other nodes. Then writes one record that lists the messages that have
+    /// ended.
     func journalEnds() {
         node.rollForward.postDeadLetters()
         guard !ended.isEmpty else { return }
@@ -197,11 +203,12 @@ final class MessageStore {
 
     // MARK: Orderly stops
 
-    /// Journals how far each queue has delivered. The next start marks only these messages as redelivered.
+    /// At a clean shutdown, journals the last message that each queue has delivered. The next start marks only the
+    /// messages up to that one as redelivered.
     func journalStop() {
-        // Until a member has restored its messages, they are not in its queues.
+        // Write nothing while a cluster member still has recovered messages that are not back in their queues.
         guard journal.keepsBytes, node.cluster?.recovered.isEmpty ?? true else { return }
-        // A mirror may take over and deliver more.
+        // Leave out mirrored queues, because a mirror may take over and deliver more.
         let queues = node.topology.queues.slots.compactMap { $0?.classic }.filter {
             $0.queue.isDurable && $0.lastSequence > 0 && $0.queue.mirroring?.isMirrored != true
         }
@@ -213,14 +220,15 @@ final class MessageStore {
         }
     }
 
-    /// Cancels the record of the last stop, which the next delivery would make incorrect.
+    /// Cancels the record that `journalStop` wrote at the last shutdown, because the next delivery would make it
+    /// incorrect.
     func journalStart() {
         _ = append(.stopped, byteCount: 0)
         startEnd = journal.appended
         isFlushDue = true
     }
 
-    /// Whether the disk has the record of `journalStart`, if there is one. Nothing may be delivered before.
+    /// Whether the disk has the record of `journalStart`, if there is one. Nothing may be delivered until it does.
     var isStartDurable: Bool { journal.durable >= startEnd }
 
     // MARK: Commits
@@ -275,7 +283,7 @@ final class MessageStore {
     /// Calls `resume` after the next write, or when the mirrors have caught up.
     func whenBacklogShrinks(_ resume: @escaping (Node) -> Void) { awaitingBacklog.append(resume) }
 
-    /// Resumes the work of `whenBacklogShrinks`.
+    /// Calls the callbacks that were registered with `whenBacklogShrinks`.
     func resumeWriters() {
         let waiting = awaitingBacklog
         awaitingBacklog = []
@@ -289,7 +297,7 @@ final class MessageStore {
     }
 
     private func notifyIfAllWritten() {
-        // A node that has shut down ticks no more, but a read that ends late may still add records.
+        // Flush here during shutdown, because there are no more ticks to do it, and a late read may still add records.
         if node.isShuttingDown { flush() }
         guard !journal.isBusy, let done = onAllWritten else { return }
         onAllWritten = nil
@@ -317,7 +325,8 @@ final class MessageStore {
         isFlushDue = false
         guard let (storage, batch) = journal.beginFlush() else { return }
         if let last = waiters.last, last.position <= journal.written { openRun = nil }
-        // Keeps the node alive. Not weak: weak references to the node would slow down all its reference counting.
+        // Retain the node until the write completes. A weak reference would slow down all reference counting on the
+        // node.
         let node: Node = node
         storage.write(batch) { node.store.written(batch, $0) }
     }
@@ -340,7 +349,7 @@ final class MessageStore {
     /// Reads records back from the disk and calls `completed` on the loop.
     func fetch(_ pieces: [JournalFetch.Piece], completed: @escaping (JournalFetch, Node) -> Void) {
         guard pieces.allSatisfy({ $0.location < journal.readable }) else {
-            // Compaction has copied the record, and the disk does not have the copy yet.
+            // A record is not on disk yet, because compaction has only just copied it. Retry after the next write.
             isFlushDue = true
             return whenBacklogShrinks { $0.store.fetch(pieces, completed: completed) }
         }

@@ -19,7 +19,7 @@ internal import WarrenJournal
 /// Records of a commit of several ticks count only if its `committed` record follows.
 enum RecordKind: UInt8 {
     case publish = 1
-    /// Messages that ended.
+    /// Messages that have left their queues for good.
     case settle = 2
     /// Ready messages that were purged.
     case settleRange = 3
@@ -31,7 +31,7 @@ enum RecordKind: UInt8 {
     case topology = 7
     /// A part of a large body. It takes effect only when a publish refers to the body.
     case chunk = 8
-    /// Ignored. Earlier versions noted here how far a queue had delivered, but only after the deliveries.
+    /// No longer written, and ignored when read. Earlier versions used it to record how far a queue had delivered.
     case delivered = 9
     /// A message that was journaled only to free memory. A restart ignores the message.
     case transient = 10
@@ -52,7 +52,7 @@ enum RecordKind: UInt8 {
 /// Identifies one message of one queue in the journal's records.
 struct MessageName: Hashable {
     static let byteCount = 16
-    /// Bit in a written sequence with which earlier versions marked a message that had been delivered.
+    /// The bit that earlier versions set in a journaled sequence to mark the message as delivered.
     static let deliveredBit: UInt64 = 1 << 63
 
     let queue: UInt64
@@ -85,7 +85,7 @@ extension MessageName {
 ///         message                     see `MessageRecord`; of a body in chunks only the id
 struct PublishRecord {
     static let headerBytes = 16
-    /// Bit in the written number of queues: the message has an expiry of its own in each.
+    /// A flag in the journaled number of queues. If it is set, each queue has its own expiry for the message.
     static let ownExpiries = 1 << 31
 
     private let wallExpiry: UInt64
@@ -97,7 +97,8 @@ struct PublishRecord {
     let message: UnsafeRawBufferPointer
     private let nameTable: UnsafeRawBufferPointer
 
-    /// Reads a payload without the number of a transaction before it; nil if it is malformed.
+    /// Reads the payload of a record; nil if it is malformed. The caller must first strip any leading transaction
+    /// number.
     init?(_ payload: UnsafeRawBufferPointer) {
         var reader = ByteReader(payload)
         guard let wallExpiry = reader.uint64(), let written = reader.uint32(), let messageBytes = reader.uint32()

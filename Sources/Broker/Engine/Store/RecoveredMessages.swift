@@ -1,4 +1,5 @@
-/// The messages of one queue while a journal is read: those that were found and have not ended.
+/// Collects the messages of one queue during recovery: those that the journal has published and not yet settled
+/// ("ended").
 ///
 /// Records mostly come in arrival order, and messages mostly end in that order too. So the entries are kept in a ring,
 /// and the search for the next message to end starts right after the previous one.
@@ -6,24 +7,26 @@ final class RecoveredMessages {
     /// Bit in the flags of an entry that has ended.
     private static let ended: UInt32 = 128
 
-    /// By ascending arrival.
+    /// The entries whose records came in order, sorted by arrival.
     private var entries = EntryRing<QueueEntry>()
+    /// The index in `entries` just after the message that ended last. A search tries it first.
     private var hint = 0
     /// Entries whose records came out of order.
     private var others: [UInt64: QueueEntry] = [:]
     /// Ended sequences that are not in `entries`.
     private var endedBefore: Set<UInt64> = []
-    /// Ranges that were purged: a record that comes later with such a sequence is ignored.
+    /// The purged ranges of sequences. A later record with a sequence in one of them is ignored.
     private var endedRanges: [ClosedRange<UInt64>] = []
-    /// The highest arrival in a purged range. A later purge may cover lower arrivals, which belong to requeued
-    /// messages.
+    /// The highest arrival in any purged range. It is not always from the last range, because a later purge may cover
+    /// older messages that were requeued.
     private var endedUpTo: UInt64 = 0
     private(set) var lastArrival: UInt64 = 0
     /// The messages up to this arrival may have been delivered. Unless the node was shut down cleanly, that is all of
     /// them.
     var deliveredUpTo = UInt64.max
 
-    /// Whether a record is the first one of its message, and the message has not ended.
+    /// Whether a record with this sequence should be restored: its message is neither known already nor ended. Also
+    /// advances `lastArrival`.
     func expects(_ sequence: UInt64) -> Bool {
         lastArrival = max(lastArrival, QueueEntry.arrival(of: sequence))
         return place(of: sequence) == nil && others[sequence] == nil && !endedBefore.contains(sequence)

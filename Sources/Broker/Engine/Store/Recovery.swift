@@ -15,7 +15,7 @@ extension Node {
     }
 }
 
-/// One start of a node: reads the journal, and puts the messages that have not ended back into their queues.
+/// Recovers a node at startup. It reads the journal, and puts the messages that have not ended back into their queues.
 private final class Recovery {
     /// A record of a commit that took several slices.
     private struct Uncommitted {
@@ -26,7 +26,7 @@ private final class Recovery {
 
     private let node: Node
     private let store: MessageStore
-    /// By the ids of their queues.
+    /// The recovered messages, by queue id.
     private var messages: [UInt64: RecoveredMessages] = [:]
     /// Records of commits that took several slices, by the transaction's number, until the `committed` record comes.
     private var uncommitted: [UInt64: [Uncommitted]] = [:]
@@ -40,7 +40,7 @@ private final class Recovery {
     private var groups = StoredGroups()
     /// The last record of a clean shutdown: queues, and how far they have delivered.
     private var stop: [MessageName] = []
-    /// Changes of the topology that cannot be read.
+    /// The number of topology changes that could not be decoded.
     private var unreadableChanges = 0
     private var summary = RecoverySummary()
 
@@ -62,7 +62,8 @@ private final class Recovery {
         }
         store.resume(after: recovered)
         if !stop.isEmpty { store.journalStart() }
-        // The record that has cancelled the stop may be in a damaged part.
+        // Trust the record of a clean shutdown only if the journal is undamaged, because a later record that cancelled
+        // it may have been lost.
         if recovered.damage.isEmpty { for name in stop { messages[name.queue]?.deliveredUpTo = name.sequence } }
         store.topology.recovered(from: recovered.segments.first?.segment ?? 0)
         summary.damage = recovered.damage
@@ -71,10 +72,11 @@ private final class Recovery {
         node.storedGroups = groups
         node.rollForward.restore(&messages, in: node)
         if let cluster = node.cluster { restart(cluster) } else { finish() }
-        // Without this the node would start, and close every connection.
+        // Fail the start if the store has already failed. Otherwise the node would start and then close every
+        // connection.
         if let failure = store.failure { throw failure }
         if !recovered.damage.isEmpty { store.space.foundDamage(through: recovered.segments.last?.segment) }
-        // A member of a cluster must first know which messages it may keep, before it copies any.
+        // Damage triggers a compaction. A cluster member postpones it until it knows which messages it may keep.
         if node.cluster == nil || recovered.damage.isEmpty { store.space.reclaimAfterStart() }
         return summary
     }
@@ -187,7 +189,8 @@ private final class Recovery {
         store.bodies[id] = record
         store.memory.retain(record)
         chunked.append(record)
-        // The message was dead-lettered. The original, which had the body before, ends in the same batch.
+        // A different message already has this body, so this one is its dead letter and takes over the chunks. The
+        // original ends in the same batch.
         if let known { store.bodies.moveChunks(from: known, to: record) }
         for (index, chunk) in (chunks.removeValue(forKey: id) ?? [:]).sorted(by: { $0.key < $1.key }) {
             _ = set(chunk.location, byteCount: chunk.byteCount, ofChunk: index, of: record)
@@ -195,7 +198,7 @@ private final class Recovery {
         return record
     }
 
-    /// Whether a record is a copy of a message that is known.
+    /// Whether a journal record has the same bytes as the message `known`, which is already in memory.
     private func isCopy(_ publish: PublishRecord, of known: RecordPosition) -> Bool {
         let bytes = UnsafeRawPointer(store.memory.bytes(of: known))
         let count = MessageRecord.shape(of: bytes).journaledBytes
@@ -305,20 +308,22 @@ private final class Recovery {
         node.statistics.forgetRecovery()
     }
 
-    /// A member of a cluster restores its messages when its metadata has caught up with the cluster. Until then they
-    /// wait and are not in the summary.
+    /// Restarts the metadata group of a cluster member. The recovered messages are put into their queues only when the
+    /// metadata has caught up with the cluster, so the summary does not count them.
     private func restart(_ cluster: ClusterMember) {
         cluster.recovered = messages
         let stored = node.storedGroups.remove(RaftRecord.metadata)
         do throws(GroupUnreadable) {
-            // A vote may be in the damaged part. Without it the member could vote twice in a term (Raft figure 2).
+            // Treat the metadata as lost if the journal is damaged. The damaged part may hold a vote, and without it
+            // the member could vote twice in a term (Raft figure 2).
             if node.storedGroups.isSalvaged { throw GroupUnreadable("a part of it may be gone") }
             node.storedGroups.isSalvaged = stored.areOthersLost
             try cluster.metadata.restart(stored)
         } catch {
             cluster.metadata.lose(areOthersLost: node.storedGroups.isSalvaged)
         }
-        // The loss may also be from an earlier start, after which the others never replaced the member.
+        // The metadata may also have been lost at an earlier start, if the other nodes have not replaced this member
+        // since.
         if cluster.metadata.replica.isLost { summary.lostMetadata = 1 }
         if node.storedGroups.isSalvaged {
             cluster.metadata.hasLostData = true
@@ -330,8 +335,8 @@ private final class Recovery {
 }
 
 extension MessageStore {
-    /// Puts a queue's messages from the journal into it, or discards them without a durable queue. Returns how many
-    /// there were.
+    /// Puts the recovered messages into their queue, or discards them if the queue is missing or not durable. Returns
+    /// how many were restored, discarded and unreadable.
     func restore(
         _ messages: RecoveredMessages, to queue: Queue?
     ) -> (restored: Int, discarded: Int, unreadable: Int) {
@@ -357,7 +362,7 @@ extension MessageStore {
         return (restored, discarded, unreadable)
     }
 
-    /// Whether every part of a message is there.
+    /// Whether all chunks of a message were found in the journal.
     private func isWhole(_ entry: QueueEntry) -> Bool {
         guard entry.isChunked else { return true }
         let bytes = memory.bytes(of: entry.record)

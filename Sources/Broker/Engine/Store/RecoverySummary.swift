@@ -12,7 +12,8 @@ package struct RecoverySummary: Hashable, Sendable {
     package var unreadable = 0
     /// Damaged parts of the journal that were left out.
     package var damage: [JournalDamage] = []
-    /// Nodes that have lost a part of the cluster's metadata, and get all of it from the others as new members.
+    /// The number of nodes that have lost part of the cluster's metadata. They rejoin as new members and get a full
+    /// copy from the others.
     package var lostMetadata = 0
 
     /// The sum of several nodes' summaries.

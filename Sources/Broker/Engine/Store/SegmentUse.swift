@@ -12,7 +12,8 @@ struct SegmentUse {
         counts[Int(segment - first)] += count
     }
 
-    /// After a restart, records of commits and chunks are counted late: an earlier segment may follow a later one.
+    /// Extends `counts` back to an earlier segment. Recovery needs this, because it counts the records of commits and
+    /// chunks late, after records from later segments.
     @inline(never)
     private mutating func makeRoom(before segment: UInt64) {
         counts.insert(contentsOf: repeatElement(0, count: Int(first - segment)), at: 0)

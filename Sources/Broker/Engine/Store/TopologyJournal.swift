@@ -34,13 +34,14 @@ final class TopologyJournal {
     func recovered(from segment: UInt64) { floor = segment }
 
     func journal(_ change: TopologyChange, index: UInt64) {
-        // The change may need or remove what is still to be written: write that first.
+        // Finish any rewrite first, because this change may depend on or delete an object that the rewrite has not
+        // written yet.
         continueRewrite(atMost: .max)
         write(change, index: index)
     }
 
-    /// Journals the deletion of durable exchanges, including auto-delete exchanges that lost their last binding, which
-    /// a replay might not delete. Returns whether there were any.
+    /// Journals the deletion of each exchange in `VirtualHost.deletedExchanges`, and returns whether there were any.
+    /// This matters for auto-delete exchanges that lost their last binding, because a replay might not delete them.
     func journalCascade() -> Bool {
         var hasAny = false
         // order-free: a change concerns one of them

@@ -5,7 +5,7 @@ struct SlotList<Element: AnyObject> {
     private(set) var slots: [Element?] = []
     private(set) var count = 0
     private let position: ReferenceWritableKeyPath<Element, Int>
-    /// Up to this number, gaps are never closed.
+    /// The number of gaps that is always tolerated, however few objects there are.
     private static var gapsKept: Int { 64 }
 
     /// Makes an empty list. The objects store their places at `position`; an object may be in several lists, with a

@@ -8,12 +8,14 @@ struct QueueDefinition: Hashable, Sendable {
     var isAutoDelete: Bool
     /// The only connection that may use the queue; the queue is deleted with it.
     var exclusiveOwner: ConnectionID?
-    /// In a cluster, the node that holds the queue's messages, set by the node that proposes the declaration. Declaring
-    /// the queue again compares it only if the queue is exclusive.
+    /// In a cluster, the node that holds the queue's messages, set by the node that proposes the declaration. A
+    /// redeclaration must have the same home only if the queue is exclusive.
     var home: QueueHome?
-    /// The nodes of a quorum queue's first members, ascending, set by the node that proposes it. Not compared.
+    /// The initial members of a quorum queue, as ascending node numbers. Set by the node that proposes the declaration,
+    /// and ignored in a redeclaration.
     var members: [UInt32] = []
-    /// The first mirrors, set by the node that proposes it. All are in sync, because the queue is empty. Not compared.
+    /// The initial mirrors, which are all in sync because the queue is empty. Set by the node that proposes the
+    /// declaration, and ignored in a redeclaration.
     var mirrors: [QueueHome] = []
     /// Optional arguments, as declared.
     var arguments: FieldTable
@@ -21,7 +23,7 @@ struct QueueDefinition: Hashable, Sendable {
     /// Whether it is replicated by Raft.
     var isQuorum: Bool { arguments[QueueArguments.type]?.text == QuorumSettings.type }
 
-    /// The highest priority that the queue tells apart; 0 if it has no priorities.
+    /// The highest message priority that the queue supports; 0 if it is not a priority queue.
     var maxPriority: UInt8 { UInt8(clamping: arguments[QueueArguments.maxPriority]?.integer ?? 0) }
     /// Whether only one consumer at a time gets deliveries (RabbitMQ, "Consumers": single active consumer).
     var hasSingleActiveConsumer: Bool { arguments[QueueArguments.singleActiveConsumer] == .boolean(true) }

@@ -53,7 +53,7 @@ extension Node {
         return host
     }
 
-    /// Removes the name and closes its connections at once. The queues are deleted in slices.
+    /// Removes the vhost from the topology and closes its connections at once. Its queues are deleted later, in slices.
     private func deleteVirtualHost(_ host: VirtualHost) throws(ProtocolException) -> NodeAnswer {
         topology.remove(host)
         statistics.virtualHostDeleted(routed: host.routed)

@@ -22,7 +22,8 @@ struct Policy: Hashable, Sendable {
     var priority: Int64 = 0
     /// The settings, in the order of their names.
     var definition = FieldTable()
-    /// The operator policy that is merged into this one. The name is empty if a queue has only an operator policy.
+    /// The name of the operator policy that is merged into this one. If a queue has only an operator policy, `name` is
+    /// empty.
     var operatorName: String?
     /// Set if the pattern of another policy could not be evaluated, so that policy might have applied instead. If no
     /// policy is known to match, `name` is empty.
@@ -38,8 +39,9 @@ struct Policy: Hashable, Sendable {
         ["dead-letter-exchange", "dead-letter-routing-key", "dead-letter-strategy"],
     ]
 
-    /// The safest version of this policy, for when `others` have a higher priority and might match. It loses the
-    /// settings that drop messages, and takes the settings that keep messages from the others, unless it has its own.
+    /// The safest version of this policy, for when `others` have a higher priority and it is unknown whether they
+    /// match. The result omits the settings in `dropping`. It takes each group in `keeping` from `others`, unless this
+    /// policy sets that group itself.
     func doubted(by others: [Policy]) -> Policy {
         var pairs = definition.pairs.filter { !Self.dropping.contains($0.name) }
         for group in Self.keeping where definition[group[0]] == nil {
@@ -52,16 +54,16 @@ struct Policy: Hashable, Sendable {
         return policy
     }
 
-    /// A queue's own policy, if it has one, with this operator policy merged into it.
+    /// Merges this operator policy into a queue's own policy, which may be nil.
     func limiting(_ own: Policy?) -> Policy {
         var merged = own ?? Policy(name: "", pattern: pattern)
-        let lower = definition.pairs.filter { pair in
+        let overriding = definition.pairs.filter { pair in
             OperatorPolicy.overrides(
                 pair.name, own: merged.definition[pair.name]?.integer.map(Int.init(clamping:)),
                 with: pair.value.integer.map(Int.init(clamping:)))
         }
-        let others = merged.definition.pairs.filter { pair in !lower.contains { $0.name == pair.name } }
-        merged.definition = FieldTable((lower + others).sorted { $0.name < $1.name })
+        let others = merged.definition.pairs.filter { pair in !overriding.contains { $0.name == pair.name } }
+        merged.definition = FieldTable((overriding + others).sorted { $0.name < $1.name })
         merged.operatorName = name.isEmpty ? nil : name
         return merged
     }
@@ -72,9 +74,10 @@ struct Policy: Hashable, Sendable {
 struct Policies {
     /// Incremented on every change. A cached `PolicyChoice` is valid for one version.
     private(set) var version: UInt64 = 0
-    /// By name.
+    /// The policies, sorted by name.
     private(set) var sorted: [Policy] = []
-    /// Logs the ``Policy/doubt`` of an exchange, which looks its policy up only when it needs one.
+    /// Logs the ``Policy/doubt`` of an exchange's policy. It is called during the lookup, because exchanges look up
+    /// their policies lazily.
     var reportDoubt: (_ exchange: String, _ cause: String) -> Void = { _, _ in }
     private var ranking = PolicyRanking<Policy>(.rabbitMQ3)
     private var operatorRanking = PolicyRanking<Policy>(.rabbitMQ3)
@@ -139,7 +142,7 @@ struct Policies {
 struct PolicyChoice {
     /// The last result, and the version of the policies that it is valid for.
     private var found: (version: UInt64, policy: Policy?)?
-    /// The steps of matching that the last result took.
+    /// The number of pattern-matching steps that the last lookup took.
     private(set) var steps = 0
 
     func isCurrent(in policies: Policies) -> Bool { found?.version == policies.version }

@@ -1,4 +1,5 @@
-/// Gives all queues of a node their policies after a change, a slice per tick, and tracks which imports are under way.
+/// Reapplies the policies to all queues of a node after a change, a slice per tick. It also tracks which imports of
+/// definitions are under way.
 ///
 /// A queue's policy follows from the metadata alone, so that all nodes agree on it. It is looked up when policies or
 /// queues change, never for a message.
@@ -7,7 +8,7 @@ final class PolicyRollout {
     private(set) var isRunning = false
     /// The queues still to visit; nil if the next slice begins with the first queue.
     private var rest: ArraySlice<Queue?>?
-    /// Requests of the control plane that are done, and are answered when every queue has its policy.
+    /// Control plane requests that have succeeded, but are answered only when every queue has its new policy.
     private var unanswered: [UInt64] = []
     /// Imports that have begun and not ended. One whose node stays down never ends, so each has a deadline.
     private var imports: [(id: ImportID, deadline: Instant)] = []
@@ -59,7 +60,7 @@ final class PolicyRollout {
 
     // MARK: Imports
 
-    /// An import has begun, goes on, or is over.
+    /// Records that an import has begun or is still running, which renews its deadline, or that it is over.
     func importing(_ id: ImportID, isOver: Bool, now: Instant) {
         imports.removeAll { $0.id == id || $0.deadline <= now }
         if !isOver { imports.append((id, now.advanced(milliseconds: Limits.importMilliseconds))) }

@@ -35,10 +35,12 @@ enum QueueArguments {
     /// Throws for a new queue that RabbitMQ refuses, and for a stream.
     static func check(_ definition: QueueDefinition, queue: String, virtualHost: String) throws(ProtocolException) {
         let isQuorum = definition.isQuorum
-        // The arguments of other types are refused by their names, after the values of all others have been checked.
+        // Arguments that belong to other queue types are refused whatever their values, but only after the remaining
+        // arguments have been checked.
         let foreign = (isQuorum ? ofClassicQueues : ofQuorumQueues) + ofStreams
         let own = FieldTable(definition.arguments.pairs.filter { !foreign.contains($0.name) })
         let reader = ArgumentReader(own, queue: queue, virtualHost: virtualHost)
+        // The results are discarded: the arguments are parsed only to throw if one is invalid.
         _ = try DeadLetterTarget(definition.arguments, queue: queue, virtualHost: virtualHost)
         try checkType(reader)
         _ = try QueueLimits(definition.arguments, queue: queue, virtualHost: virtualHost)

@@ -6,7 +6,8 @@ final class CachedRoute {
     let key: [UInt8]
     let virtualHost: VirtualHost
     let exchange: Exchange
-    /// The queues; if `dependsOnHeaders`, a headers exchange on the way decides for each message instead.
+    /// The target queues. If `dependsOnHeaders`, the route passes a headers exchange, and `queues(for:)` must find the
+    /// queues for each message instead.
     let queues: [Queue]
     let dependsOnHeaders: Bool
     /// Whether one of the queues may refuse a message.
@@ -19,7 +20,7 @@ final class CachedRoute {
     /// Whether another node has chosen the queues.
     let isRelayed: Bool
     let kind: PublishKind
-    /// The routing keys that are addresses of channels; see `DirectReplies.swift`.
+    /// The direct reply-to addresses among the routing keys; see `DirectReplies.swift`.
     let replies: [ReplyAddress]
     /// The last connection whose user was found to be allowed to publish here.
     @exclusivity(unchecked) var allowed: ConnectionID?
@@ -60,7 +61,7 @@ extension CachedRoute {
         dependsOnHeaders ? queues(for: header, copies: []) : queues
     }
 
-    /// The route of one message that has more routing keys; see `CopyHeader`.
+    /// The route for a single message that has additional routing keys in `CC` or `BCC`; see `CopyHeader`.
     func including(_ copies: [[UInt8]], header: [UInt8]) -> CachedRoute {
         guard !copies.isEmpty else { return self }
         var replies = replies
@@ -94,14 +95,14 @@ extension CachedRoute {
 }
 
 /// Finds routes by exchange and routing key, and caches recent ones, each valid for one version of the topology.
-/// Publishing to a known pair compares bytes and touches no dictionary. Two keys with the same hash have two slots, so
-/// that they do not evict each other with every message.
+/// Publishing to a known pair compares bytes and touches no dictionary. Each hash has a pair of slots, so that two
+/// colliding keys do not evict each other with every message.
 struct Router {
     static let slots = 4096
     /// The cache is emptied when its routes hold more references to queues than this.
     static let maxReferences = 1_000_000
-    /// Longer lists of queues are shared by all routes that lead to the same queues. Otherwise publishers that use many
-    /// different routing keys would fill the memory with copies.
+    /// The longest list of queues that a route stores for itself. A longer list is shared by all routes to the same
+    /// queues, because otherwise publishers that use many different routing keys would fill the memory with copies.
     static let maxOwnList = 1024
 
     private var recent = [CachedRoute?](repeating: nil, count: Router.slots)
@@ -115,6 +116,7 @@ struct Router {
         key: UnsafeRawBufferPointer, exchange: UnsafeRawBufferPointer, routingKey: UnsafeRawBufferPointer,
         in virtualHost: VirtualHost, node: Node
     ) -> CachedRoute? {
+        // The route may be in either slot of a pair. The even slot holds the newer route.
         let slot = Router.slot(of: key) & ~1
         if let known = recent[slot], known.virtualHost === virtualHost,
             known.answers(key, version: node.topology.version)
@@ -129,7 +131,8 @@ struct Router {
         guard let found = virtualHost.exchanges[String(decoding: exchange, as: UTF8.self)] else { return nil }
         if version != node.topology.version {
             version = node.topology.version
-            // Old routes keep deleted queues in memory.
+            // Drop the stale routes if they refer to many queues, because they retain queues that may have been
+            // deleted.
             if references > Self.slots { emptyCache() }
         }
         let (queues, usedHeaders) = virtualHost.route(from: found, routingKey) { nil }
@@ -148,7 +151,8 @@ struct Router {
         references = 0
     }
 
-    /// Counts the queues of a new route, and returns them: from a shared list if they are many.
+    /// Adds the queues of a new route to `references`, and returns the array to store. A long list reuses an equal
+    /// array from `sharedLists` if there is one.
     private mutating func counted(_ queues: [Queue]) -> [Queue] {
         let isLong = queues.count > Self.maxOwnList
         if isLong,

@@ -16,7 +16,7 @@ struct Topology {
     /// Whether any virtual host traces its messages.
     private(set) var isTracing = false
 
-    /// In the order of their declarations, with gaps where queues were deleted.
+    /// The queues in the order of their declarations, with gaps where queues were deleted.
     private(set) var queues = SlotList<Queue>(\.listPosition)
     private var queuesByID: [UInt64: Queue] = [:]
     /// Deleted queues that deliveries or consumers still refer to.
@@ -39,15 +39,16 @@ struct Topology {
 
     // MARK: Virtual hosts
 
-    /// In the order of their names.
+    /// The vhosts, sorted by name.
     var sortedVirtualHosts: [VirtualHost] { virtualHosts.sortedValues }
 
     /// The vhost of a connection until `connection.open` chooses one. If "/" is deleted, an empty placeholder is used,
     /// which no client can open.
     var defaultVirtualHost: VirtualHost { virtualHosts["/"] ?? VirtualHost(name: "/") }
 
-    /// Does nothing if the vhost exists. Cached routes belong to one vhost, so a new vhost makes none of them stale.
-    /// Journals written before permissions were introduced rely on `permittingGuest`.
+    /// Adds a vhost, unless it exists. No cached route becomes stale, because each route belongs to one vhost.
+    /// `permittingGuest` gives the user guest full access, which journals written before permissions were introduced
+    /// rely on.
     mutating func addVirtualHost(named name: String, permittingGuest: Bool) {
         guard virtualHosts[name] == nil else { return }
         let host = VirtualHost(name: name)
@@ -80,7 +81,7 @@ struct Topology {
             change(&settings)
         }
         settingsVersion += 1
-        // A cached route also records that its publisher has permission to use it.
+        // Cached routes are stale too, because each remembers which connection passed the permission check.
         invalidateRoutes()
     }
 
@@ -110,10 +111,10 @@ struct Topology {
         exclusiveQueues[owner, default: []].append(queue.id)
     }
 
-    /// Returns the ids of the queues that end with a connection.
+    /// Forgets a connection's exclusive queues and returns their ids.
     mutating func removeOwner(_ owner: ConnectionID) -> [UInt64] { exclusiveQueues.removeValue(forKey: owner) ?? [] }
 
-    /// Marks a queue as deleted. The queue stays alive while deliveries or consumers refer to it.
+    /// Marks a queue as deleted. It is retained in `retired` while deliveries or consumers refer to it.
     mutating func remove(_ queue: Queue) {
         queue.isDeleted = true
         queuesByID[queue.id] = nil

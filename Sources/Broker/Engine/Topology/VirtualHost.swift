@@ -36,10 +36,11 @@ final class VirtualHost {
     func add(_ exchange: Exchange) { exchanges[exchange.name] = exchange }
     func add(_ queue: Queue) { queuesByName[queue.name] = queue }
 
-    /// Breaks the references between the vhost and its queues when the node ends.
+    /// Breaks the reference cycles between the vhost and its queues when the node is deallocated.
     func dissolve() { queuesByName.removeAll() }
 
-    /// Copies of messages that its exchanges have sent to queues, including exchanges that have since been deleted.
+    /// How many message copies the vhost's exchanges have routed to queues, including exchanges that have since been
+    /// deleted.
     var routed: UInt64 {
         exchanges.values.reduce(routedByDeleted) { $0 &+ $1.counters.publishOut }  // order-free: a sum
     }
@@ -117,7 +118,7 @@ final class VirtualHost {
         var seenQueues: Set<UInt64> = []
         var seenExchanges: Set<ObjectIdentifier> = []
         var waiting: [Exchange] = []
-        var known: FieldTable?
+        var messageHeaders: FieldTable?
         var usedHeaders = false
         // Most messages pass one exchange and reach one queue. For those the sets stay empty, and cost nothing.
         func reach(_ further: Exchange?) {
@@ -136,9 +137,9 @@ final class VirtualHost {
         while let next = first.take() ?? waiting.popLast() {
             if next.settings.kind == .headers, !usedHeaders {
                 usedHeaders = true
-                known = headers()
+                messageHeaders = headers()
             }
-            var destinations = destinations(of: next, routingKey, headers: known)
+            var destinations = destinations(of: next, routingKey, headers: messageHeaders)
             if !copies.isEmpty, next.settings.kind == .direct || next.settings.kind == .topic {
                 for key in copies {
                     destinations += key.withUnsafeBytes { self.destinations(of: next, $0, headers: nil) }
@@ -155,7 +156,8 @@ final class VirtualHost {
         return (found, usedHeaders)
     }
 
-    /// The default exchange leads to the queue that the routing key names.
+    /// The destinations that one exchange routes a message to. For the default exchange, that is the queue that the
+    /// routing key names.
     private func destinations(of exchange: Exchange, _ routingKey: UnsafeRawBufferPointer, headers: FieldTable?)
         -> [Destination]
     {

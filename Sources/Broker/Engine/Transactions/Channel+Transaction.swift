@@ -19,19 +19,20 @@ extension Channel {
         if !end.proceed(in: node) { node.later(.endTransaction(end)) }
     }
 
-    /// Throws if the transaction is too large for a quorum queue or other nodes: a journaled commit must not fail.
+    /// Throws if the transaction is too large to send to a quorum queue or to other nodes. This is checked first,
+    /// because a commit must not fail once it is journaled.
     private func checkSize(of ending: Transaction) throws(ProtocolException) {
         var manifestBytes = 0
-        var bytes: [ObjectIdentifier: Int] = [:]
-        // The sending node has checked the transactions that it hands over.
+        var bytesByQuorumQueue: [ObjectIdentifier: Int] = [:]
+        // Skip relayed publishes, because the node that sent them has already checked their size.
         for publish in ending.publishes where publish.route.mayLeaveNode && !publish.route.isRelayed {
             guard let record = publish.message.record else { continue }
             for queue in publish.queues where !queue.isLocal {
                 manifestBytes += OutboxManifest.itemBytes + OutboxManifest.queueBytes
                 guard queue.settings.isQuorum else { continue }
                 let size = node.store.shape(of: record).bodyOffset + publish.message.bodyBytes
-                let sum = bytes[ObjectIdentifier(queue), default: 0] + size
-                bytes[ObjectIdentifier(queue)] = sum
+                let sum = bytesByQuorumQueue[ObjectIdentifier(queue), default: 0] + size
+                bytesByQuorumQueue[ObjectIdentifier(queue)] = sum
                 guard sum > Limits.quorumTransactionBytes else { continue }
                 throw ProtocolException(
                     .preconditionFailed,

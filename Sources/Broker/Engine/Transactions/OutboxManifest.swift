@@ -9,8 +9,9 @@ internal import WarrenJournal
 ///     message      sequence in the outbox 8 | lifetime 8 | `OutboxFlags` 4 | target queues 4 | each queue's id 8
 ///     settlement   `PreparedName` 16 | `OutboxFlags` 4 | zero 4
 ///
-/// A lifetime is in milliseconds, all ones for none. A quorum queue as participant is the only target, so no id follows.
-/// A settlement is for the deliveries that a quorum queue keeps for the transaction.
+/// A lifetime is in milliseconds, with all bits set for none. If the participant is a quorum queue, it is the only
+/// target, so no ids follow. A settlement tells a quorum queue how to settle the deliveries that it holds for the
+/// transaction (see `Preparation`).
 struct OutboxManifest {
     /// An entry of the list.
     enum Item {
@@ -103,7 +104,7 @@ struct OutboxMessage: Hashable {
     let sequence: UInt64
     let lifetime: UInt64?
     let isPersistent: Bool
-    /// Whether a full queue may refuse the message.
+    /// Whether the message is a dead letter, which a full queue may refuse.
     let isDeadLetter: Bool
     let targets: [UInt64]
 }

@@ -1,5 +1,6 @@
-/// The first phase of a commit that settles deliveries from quorum queues: each queue keeps these deliveries for the
-/// transaction, even if this node fails. In the second phase the outboxes tell the queues to settle them.
+/// The first phase of a commit that settles deliveries from quorum queues. Each queue is asked to hold these deliveries
+/// for the transaction, and not to requeue them even if this node fails. In the second phase, each queue's
+/// `TransactionOutbox` tells it to settle them.
 final class Preparation {
     /// The deliveries that one queue keeps under one name.
     struct Part {
@@ -16,12 +17,12 @@ final class Preparation {
     }
 
     private(set) var parts: [Part] = []
-    /// Keeps the transaction alive until all queues have answered. Its channel also refers to it, but may close
-    /// earlier.
+    /// Retains the transaction until all queues have answered, because its channel may close before then.
     private var end: TransactionEnd?
     /// Number of answers still to come.
     private var pendingAnswers = 0
-    /// A delivery was requeued before the queue could keep it.
+    /// Whether the commit must be abandoned, because a delivery was requeued before its queue could hold it, or because
+    /// the channel ended.
     private(set) var isRefused = false
 
     var isDone: Bool { pendingAnswers == 0 }
@@ -30,23 +31,23 @@ final class Preparation {
     init(_ settlements: ArraySlice<PendingSettlement>, of end: TransactionEnd, in node: Node) {
         self.end = end
         var places: [Holder: Int] = [:]
-        var all: [(holder: Holder, sequences: [UInt64])] = []
+        var groups: [(holder: Holder, sequences: [UInt64])] = []
         for (delivery, settlement) in settlements {
             guard let how = Self.lasting(settlement, of: delivery) else { continue }
             let id = delivery.queue.takeUnretainedValue().id
             let holder = Holder(queue: id, consumer: delivery.entry.subscription, settlement: how)
             if let place = places[holder] {
-                all[place].sequences.append(delivery.entry.sequence)
+                groups[place].sequences.append(delivery.entry.sequence)
             } else {
-                places[holder] = all.count
-                all.append((holder, [delivery.entry.sequence]))
+                places[holder] = groups.count
+                groups.append((holder, [delivery.entry.sequence]))
             }
         }
         // A deleted queue has nothing to keep.
-        all.removeAll { node.quorum.queue($0.holder.queue)?.isDeleted ?? true }
-        pendingAnswers = all.count
+        groups.removeAll { node.quorum.queue($0.holder.queue)?.isDeleted ?? true }
+        pendingAnswers = groups.count
         if pendingAnswers == 0 { self.end = nil }
-        for (holder, sequences) in all {
+        for (holder, sequences) in groups {
             let name = PreparedName(incarnation: node.incarnation, number: node.quorum.newConsumerID())
             parts.append(Part(queue: holder.queue, name: name, settlement: holder.settlement))
             node.quorum.queue(holder.queue)?.prepare(name.number, holder.consumer, Self.ranges(sequences), for: self)
@@ -85,8 +86,8 @@ final class Preparation {
         if pendingAnswers == 0 { resumeCommit(in: node) }
     }
 
-    /// The channel ends. Nothing is written yet, so the commit is abandoned: it must not hold deliveries while a queue
-    /// does not answer.
+    /// Abandons the commit if its channel ends before all queues have answered. Nothing has been written yet, and a
+    /// queue that never answers would otherwise tie up the deliveries.
     func channelEnds(in node: Node) {
         guard pendingAnswers > 0 else { return }
         pendingAnswers = 0
@@ -98,7 +99,7 @@ final class Preparation {
         if let end = end.take() { node.later(.endTransaction(end)) }
     }
 
-    /// The transaction is not committed: the queues take the deliveries back.
+    /// Tells the queues that the transaction is abandoned, so that they take the deliveries back.
     func abort(in node: Node) {
         for part in parts {
             guard let queue = node.quorum.queue(part.queue), !queue.isDeleted else { continue }

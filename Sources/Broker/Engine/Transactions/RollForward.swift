@@ -4,11 +4,11 @@ internal import WarrenJournal
 /// Transactions between nodes, and between a node and its quorum queues. This node has an outbox for each participant
 /// that it sends to, and an inbox for each node that it receives from.
 ///
-/// A commit writes all its parts to the node's journal as a whole: its effects here, and its messages for others in
-/// their outboxes, which are durable queues that no client can name. After that the transaction is carried out
-/// everywhere, even if nodes crash. An outbox sends its transactions in the order of their numbers, and retries until
-/// the participant has stored them. The participant remembers the last one that it has applied, and ignores repeated
-/// ones.
+/// A commit is written to this node's journal atomically. It includes the local effects, and the messages for other
+/// participants. Those messages go into outboxes, which are durable queues that no client can name. From then on the
+/// transaction is carried out everywhere, even if nodes crash. An outbox sends its transactions in the order of their
+/// numbers, and retries until the participant has stored them. The participant remembers the last one that it has
+/// applied, and ignores repeated ones.
 final class RollForward {
     /// The receiver of a part of a transaction.
     enum Participant: Hashable, Comparable {
@@ -18,7 +18,8 @@ final class RollForward {
         case queue(UInt64)
     }
 
-    /// The purpose of an internal queue, which no client can name. `ReplyAddress.idBits` uses the fourth value.
+    /// The purpose of an internal queue, which no client can name. It takes two bits of the queue's id. The value 3 is
+    /// reserved for `ReplyAddress.idBits`.
     private enum Purpose: UInt64 {
         case messages = 0
         case manifests, marks
@@ -39,7 +40,7 @@ final class RollForward {
     /// Whether a timer for the next try is set.
     private var isWatched = false
 
-    /// Whether there is something to do.
+    /// Whether any outbox is scheduled to run.
     var isDue: Bool { !due.isEmpty }
 
     /// All outboxes, in a deterministic order.

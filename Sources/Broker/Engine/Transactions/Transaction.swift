@@ -6,15 +6,15 @@ internal import WarrenJournal
 /// checked when they arrive and take effect with the commit.
 struct Transaction {
     var publishes: [Publish] = []
-    /// Memory of the client's messages and of the largest one, in bytes.
+    /// The total size of the transaction's messages, and the size of the largest one, in bytes.
     var messageBytes = 0
     var largestMessage = 0
     /// How many entries the commit will put into queues.
     private var copies = 0
     /// Settlements that take effect with the commit. Until then the channel's `unacked` has the deliveries as pending.
     var settlements: [PendingSettlement] = []
-    /// For transactions that another node hands over: how many publishes had arrived when each of them was complete,
-    /// and what its `RelayMark` said.
+    /// The boundaries between the transactions that another node sends as one batch. Each element has the number of
+    /// publishes up to that boundary, and the fields of its `RelayMark`.
     var marks: [(publishes: Int, transaction: UInt64, isRepeated: Bool)] = []
 
     /// Adds a client's publish.
@@ -27,7 +27,7 @@ struct Transaction {
         largestMessage = max(largestMessage, size)
     }
 
-    /// Memory of its lists, and of the entries that the commit will need.
+    /// The bytes of memory that the arrays take, plus those of the queue entries that the commit will create.
     var residentBytes: Int {
         publishes.count * MemoryLayout<Publish>.stride + copies * MemoryLayout<QueueEntry>.stride
             + settlements.count * MemoryLayout<PendingSettlement>.stride

@@ -4,9 +4,10 @@ internal import WarrenJournal
 /// A transaction that is committed or rolled back, one slice per tick. Once begun, a commit is completed even if its
 /// channel or its client is gone.
 ///
-/// The journal holds a commit as a whole: the changes to queues on this node, and messages for others in outboxes. Once
-/// that is durable, the transaction is committed. Then the outboxes hand over their messages, other nodes get the
-/// settlements of their deliveries, and the client gets its answer when all of that is done (see `RollForward`).
+/// A commit is journaled atomically: the changes to local queues, and the messages that go into outboxes for other
+/// participants. Once that is durable, the transaction is committed. Then the outboxes send their messages (see
+/// `RollForward`), and settlements are forwarded to the nodes that made the deliveries. The client gets its answer when
+/// all of that is done.
 final class TransactionEnd: CommitWaiter {
     /// The part for one participant: another node, or a quorum queue.
     private struct Post {
@@ -26,7 +27,7 @@ final class TransactionEnd: CommitWaiter {
         case new
         /// Quorum queues have been asked to keep the deliveries that the commit settles.
         case preparing
-        /// Waits until the commit may begin: for the commit before it from the same node, or for the disk.
+        /// Waits for the previous commit from the same node to finish, or for the disk to catch up.
         case prepared
         /// Puts messages into queues and settles deliveries, one slice per tick.
         case applying
@@ -49,7 +50,7 @@ final class TransactionEnd: CommitWaiter {
     }
 
     let isCommit: Bool
-    /// Nil for a commit of the node itself, which calls `ended`.
+    /// The client's channel. Nil if the node itself commits, in which case `ended` receives the result.
     let channel: ChannelReference?
     /// The node that handed over these transactions; nil for a client's.
     private let origin: UInt32?
@@ -62,18 +63,19 @@ final class TransactionEnd: CommitWaiter {
     private var settlements: ArraySlice<PendingSettlement>
     /// See `Transaction.marks`.
     private let marks: [(publishes: Int, transaction: UInt64, isRepeated: Bool)]
-    /// Whether a transaction that is still to be applied is repeated: consumers may have received its messages.
+    /// Whether any unapplied transaction in `marks` may have been sent before. If so, consumers may already have
+    /// received its messages, so they are marked as redelivered.
     private var isRepeated = false
     /// Unroutable messages to return to the client when the rest is durable.
     private var returns: ArraySlice<Publish> = []
-    /// Settlements in relayed queues and quorum queues. They are forwarded when the rest is durable, because they cannot
-    /// be undone.
+    /// Settlements in relayed queues and quorum queues. They are forwarded when the rest is durable, because they
+    /// cannot be undone.
     private var forwarded: ArraySlice<PendingSettlement> = []
-    /// The queues of those settlements, to commit at the end.
+    /// The queues that have received forwarded settlements. Each is asked to commit them at the end.
     private var forwardedTo: [Queue] = []
 
     // What the commit holds until it is durable or has ended.
-    /// Its number in the journal; nil if it takes one tick, or nothing has been written.
+    /// The commit's number in the journal; nil if the commit takes one tick, or nothing has been written.
     private var number: UInt64?
     private var preparation: Preparation?
     /// Records which transactions of `origin` have been applied.
@@ -88,7 +90,7 @@ final class TransactionEnd: CommitWaiter {
     /// If the client's channel has ended: its channels on relays, which stay open for the forwarded settlements.
     private var kept: [(relay: Relay, channel: RelayChannel)] = []
 
-    /// Parts that other nodes, quorum queues or mirrors have not completed yet.
+    /// The number of parts that other nodes, quorum queues or mirrors have not completed yet.
     private var awaited = 0
     /// Whether a part is lost, or may be.
     private var isIncomplete = false
@@ -124,7 +126,7 @@ final class TransactionEnd: CommitWaiter {
         channel.flatMap(node.channel).flatMap { $0.phase == .open ? $0 : nil }
     }
 
-    /// The open channel, if it still waits for this end.
+    /// The client's channel, if it is open and still waiting for this commit or rollback.
     private func waitingChannel(in node: Node) -> Channel? {
         guard let channel = openChannel(in: node), case .ending(let expected)? = channel.waiting, expected === self
         else { return nil }
@@ -173,7 +175,8 @@ final class TransactionEnd: CommitWaiter {
         answerIfDone(in: node)
     }
 
-    /// The channel ends before the commit: copies its deliveries' entries, whose records may have moved.
+    /// Called if the channel ends before the commit does. Takes the current entries of the pending deliveries from
+    /// `unacked`, because their records may have moved since the client settled them.
     func channelEnds(_ unacked: borrowing Unacked, in node: Node) {
         for place in settlements.indices {
             if let entry = unacked.entry(settlements[place].delivery.tag) { settlements[place].delivery.entry = entry }
@@ -184,8 +187,8 @@ final class TransactionEnd: CommitWaiter {
         preparation?.channelEnds(in: node)
     }
 
-    /// The channel ends. If the commit has not forwarded its settlements yet, the relay stays open for that: otherwise
-    /// its home would requeue the deliveries. Returns whether it stays.
+    /// Called when the channel ends. Keeps its channel on `relay` open if the settlements have not been forwarded yet,
+    /// because closing it would make the home requeue the deliveries. Returns whether it is kept open.
     func keep(_ relay: Relay) -> Bool {
         guard phase != .awaitingParts, phase != .over, let client = channel, let inner = relay.keep(client) else {
             return false
@@ -220,7 +223,8 @@ final class TransactionEnd: CommitWaiter {
         return true
     }
 
-    /// A delivery to settle has gone back to its queue meanwhile: gives up the commit and tells the client.
+    /// Abandons the commit because its `Preparation` was refused, and reports the error to the client if the channel is
+    /// still open.
     private func giveUp(in node: Node) {
         preparation?.abort(in: node)
         let unpublished = publishes
@@ -241,9 +245,9 @@ final class TransactionEnd: CommitWaiter {
         fail(channel, "transaction not committed: a message that it settles has gone back to its queue", in: node)
     }
 
-    /// Drops the publishes of transactions that were applied before. Only dead letters for queues that other nodes lead
-    /// by now are passed on, because those leaders may lack them and no client would learn of the loss. Such a queue
-    /// may get a dead letter twice.
+    /// Drops the publishes of transactions that this node has already applied. The exception is a dead letter for a
+    /// queue that another node leads by now. It is passed on, because the new leader may lack it and no client would
+    /// learn of the loss. Such a queue may get the dead letter twice.
     private func skipApplied(upTo mark: UInt64, in node: Node) {
         guard let last = marks.last(where: { $0.transaction <= mark }) else { return }
         #if PLANTED_FAULTS
@@ -251,7 +255,8 @@ final class TransactionEnd: CommitWaiter {
         #endif
         var moved: [Publish] = []
         for var publish in publishes.prefix(last.publishes) {
-            // The mirrors may lack the message. If one of them took over now, it would be lost.
+            // The mirrors may not have received the message from the earlier attempt, so the commit must still wait for
+            // them.
             for case let leader? in publish.queues.map(\.mirrorLeader)
             where !changedBefore.contains(where: { $0 === leader }) { changedBefore.append(leader) }
             publish.queues.removeAll { $0.isLocal }
@@ -270,7 +275,8 @@ final class TransactionEnd: CommitWaiter {
         return size > node.slice(Limits.sliceEntries) || settlements.contains(where: isDeadLetter)
     }
 
-    /// Whether a settlement dead-letters its message, for which the tick may have no budget left.
+    /// Whether a settlement dead-letters its message. That may have to wait for a later tick, because each tick has a
+    /// budget for dead letters.
     private func isDeadLetter(_ settled: PendingSettlement) -> Bool {
         settled.settlement == .discard && settled.delivery.queue.takeUnretainedValue().deadLetters != nil
     }
@@ -285,7 +291,7 @@ final class TransactionEnd: CommitWaiter {
             durable(in: node)
             return true
         }
-        // A commit that has begun must not wait for mirrors: they may wait for its end.
+        // Wait only for the disk here, not for mirrors, because the mirrors may be waiting for this commit to end.
         if node.store.isBehind { return waitForBacklog(in: node) }
         node.committing = self
         let progress = node.store.inSlice(ofCommit: number) {
@@ -320,7 +326,8 @@ final class TransactionEnd: CommitWaiter {
             if !isCommit {
                 if let record = publish.message.record { node.store.release(record) }
             } else if publish.message.isMandatory, publish.queues.isEmpty {
-                // A direct reply keeps its place among the transaction's other replies.
+                // Deliver direct replies now, so that they stay in order with the transaction's other replies. The
+                // return is sent later.
                 node.deliverReplies(of: publish)
                 returns.append(Publish(message: publish.message, route: publish.route.withoutReplies, queues: []))
             } else {
@@ -334,7 +341,8 @@ final class TransactionEnd: CommitWaiter {
             if isCommit {
                 carryOut(next, on: channel, in: node)
             } else {
-                // A closed channel does not keep the queue alive any more: do not touch it.
+                // Roll back the settlement. Do not touch the delivery's queue: if the channel is closed, nothing
+                // retains the queue any more.
                 channel?.unacked.resume(next.delivery.tag)
             }
         }
@@ -343,10 +351,10 @@ final class TransactionEnd: CommitWaiter {
 
     /// Carries out a publish.
     ///
-    /// A queue may have a new leader by now, in which case the message is passed on to that node. It cannot be passed
-    /// in a cycle, because this node's metadata is at least as new as the sending node's.
+    /// A queue may have a new leader by now, in which case the message is passed on to that node. The message cannot go
+    /// round in a loop, because this node's metadata is at least as new as the sending node's.
     private func carryOut(_ publish: Publish, from channel: Channel?, in node: Node) {
-        // The node that handed over the message has counted it.
+        // Do not count a relayed publish again: the sending node has already counted it.
         if publish.route.isRelayed { node.statistics.exclude(MessageCounters(publish: 1)) }
         for queue in publish.queues {
             isAbout(to: queue)
@@ -366,12 +374,13 @@ final class TransactionEnd: CommitWaiter {
         }
     }
 
-    /// Why the first settlement cannot dead-letter its message yet; nil if it can. The commit's records must include the
+    /// Why the next settlement cannot dead-letter its message yet; nil if it can. The commit's records must include the
     /// dead letter, so the message must be in memory. If it is not, this starts reading it back.
     private func waitToDeadLetter(_ delivery: UnackedDelivery, in node: Node) -> Progress? {
         let queue = delivery.queue.takeUnretainedValue()
         guard let classic = queue.classic else { return nil }
-        // The message itself may be from a commit that is not complete.
+        // Try again in the next tick if this tick's budget for dead letters is spent, or if the commit that published
+        // the message is not complete yet.
         if node.deadLetters.isTickFull || !classic.isCommitted(delivery.entry), !node.isShuttingDown {
             return .unfinished
         }
@@ -402,13 +411,15 @@ final class TransactionEnd: CommitWaiter {
         openChannel(in: node).flatMap { $0.unacked.entry(delivery.tag) } ?? delivery.entry
     }
 
-    /// The commit is about to change a queue on this node.
+    /// Call before the commit changes a local queue. If the queue is mirrored, its changes are held back from the
+    /// mirrors until the commit is durable.
     func isAbout(to queue: Queue) {
         guard let leader = queue.mirrorLeader, leader.holdBack(for: self) else { return }
         heldBack.append(leader)
     }
 
-    /// The commit is about to put a message into a queue.
+    /// Call before the commit puts a message into a queue. If the commit takes several ticks, this marks the message as
+    /// uncommitted in that queue.
     func isAboutToFill(_ queue: Queue, bodyBytes: Int) {
         guard let number, let classic = queue.classic,
             classic.openCommits.add(classic.lastArrival + 1, bodyBytes: bodyBytes, of: number)
@@ -418,16 +429,17 @@ final class TransactionEnd: CommitWaiter {
 
     // MARK: Other participants
 
-    /// Adds a message that went into an outbox. The commit waits until it has arrived. It does not wait for a dead
-    /// letter, which the client did not publish.
+    /// Adds a message that went into an outbox to the participant's manifest. The commit waits until the participant
+    /// has the message, unless it is a dead letter, which the client did not publish.
     func post(_ message: OutboxMessage, to outbox: TransactionOutbox, isDeadLetter: Bool = false) {
         let place = post(to: outbox, isAwaited: !isDeadLetter)
         posts[place].manifest.add(message)
         if isDeadLetter { posts[place].deadLetterBytes += outbox.byteCount(of: message) }
     }
 
-    /// The index of a participant's part, which is added if there is none. Dead letters have parts of their own, and
-    /// several if they are large: the commit's own messages have a limit, but dead letters are not counted in it.
+    /// The index in `posts` of a participant's part, which is added if there is none. Dead letters go into separate
+    /// parts. They do not count towards the transaction's size limit, so they are split over several parts if they are
+    /// large.
     private func post(to outbox: TransactionOutbox, isAwaited: Bool = true) -> Int {
         let known = posts.lastIndex {
             $0.outbox === outbox && $0.isAwaited == isAwaited && $0.deadLetterBytes < Limits.rolledForwardBytes
@@ -446,8 +458,9 @@ final class TransactionEnd: CommitWaiter {
             posts[post(to: outbox)].manifest.settle(part.name, part.settlement)
         }
         for place in posts.indices {
-            // Do not wait for messages that another node handed over and that are passed on from here, because its next
-            // transactions would have to wait too. That node is told that the commit is not complete.
+            // If the transaction came from another node, do not wait for the messages that are passed on from here,
+            // because that would delay the node's next transactions. Report the commit to that node as incomplete
+            // instead.
             let post = posts[place]
             let isAwaited = post.isAwaited && origin == nil
             posts[place].number = post.outbox.post(post.manifest, of: self, isAwaited: isAwaited)
@@ -457,7 +470,7 @@ final class TransactionEnd: CommitWaiter {
         if let inbox, let mark = marks.last { inbox.write(mark.transaction, in: node) }
     }
 
-    /// The mirrors of the changed queues must have the changes too.
+    /// Makes the commit wait until the mirrors of the changed queues have the changes too.
     private func awaitMirrors() {
         let leaders = heldBack + changedBefore.filter { before in !heldBack.contains { $0 === before } }
         awaited += leaders.count
@@ -472,8 +485,8 @@ final class TransactionEnd: CommitWaiter {
 
     // MARK: After the disk
 
-    /// Does a slice of the returns and of the forwarded settlements, and commits those at the end. Returns true if
-    /// everything is done, or if it must wait until a large body has been sent.
+    /// Sends a slice of the returned messages, then forwards a slice of the settlements, and finally commits those
+    /// settlements. Returns true if everything is done, or if it must wait until a large body has been sent.
     private func forwardSlice(in node: Node) -> Bool {
         let channel = openChannel(in: node)
         for _ in 0..<min(returns.count, node.slice(Limits.sliceEntries)) {

@@ -3,8 +3,9 @@ internal import WarrenJournal
 /// The transactions that another node has sent to this one. They come in the order of their numbers, so it is enough to
 /// know the last one applied.
 ///
-/// Its number is the sequence of the one message in an internal queue. That message is written in the same commit as
-/// the transaction's effects here: the journal keeps both or neither, through crashes and compaction.
+/// The number of that last transaction is stored as the sequence of the only message in an internal queue. That message
+/// is written in the same commit as the transaction's local effects, so the journal keeps both or neither, through
+/// crashes and compaction.
 final class TransactionInbox {
     private let marks: ClassicQueue
     /// The commit that is under way: until it is durable no other begins.
@@ -33,7 +34,7 @@ final class TransactionInbox {
         while marks.readyCount > 1, let former = marks.removeFirst() { node.drop(former, of: marks.queue) }
     }
 
-    /// The commit that was under way is durable.
+    /// Called when the current commit is durable. Lets the next waiting commit begin.
     func leave(in node: Node) {
         applying = nil
         guard !waiting.isEmpty else { return }

@@ -13,6 +13,7 @@ extension TransactionOutbox {
             return node.rollForward.retryLater(in: node)
         }
         var next = first
+        // If sending stops early, remember where to resume.
         defer { if case .sending = phase { phase = .sending(next: next) } }
         let end = min(steps.count, first + node.slice(Limits.sliceEntries))
         while next < end {
@@ -38,7 +39,7 @@ extension TransactionOutbox {
 
     /// Sends one message. Returns false if it must be read back from the journal first.
     private func send(_ message: OutboxMessage, on channel: RelayChannel, of relay: Relay) -> Bool {
-        // The message was transient and is gone after a restart.
+        // If the entry is missing, the message was transient and was lost in a restart.
         guard let entry = messages.entry(message.sequence) else { return true }
         guard !entry.isCold else {
             readBack(messages, from: messages.ready.firstPlace(from: message.sequence) { $0.sequence })
@@ -87,7 +88,7 @@ extension TransactionOutbox {
     /// Sends all steps in one command for the queue's log.
     func send(toQuorumQueue id: UInt64) {
         guard let queue = node.quorum.queue(id), !queue.isDeleted else {
-            // The queue is deleted and takes nothing.
+            // The queue is deleted, so treat the steps as done.
             return isTaken()
         }
         guard isInMemory() else { return }
@@ -121,7 +122,7 @@ extension TransactionOutbox {
             guard let entry = messages.entry(message.sequence) else { continue }
             guard !entry.isCold else {
                 readBack(messages, from: messages.ready.firstPlace(from: message.sequence) { $0.sequence })
-                // Only then is the size of the whole command known.
+                // Collect the steps again afterwards, because a message's full size is known only when it is in memory.
                 gatherAgain()
                 return false
             }

@@ -1,16 +1,16 @@
 internal import WarrenJournal
 
-/// What this node still has to send to one participant of its transactions: the messages, and a manifest
-/// for each transaction, in two internal durable queues. A manifest's sequence is the transaction's number. It is higher
-/// than the sequences of its messages, and both only grow, so the participant recognises what is sent again after a
-/// crash.
+/// What this node still has to send to one participant of its transactions. One internal durable queue holds the
+/// messages, and another holds an `OutboxManifest` for each transaction. A manifest's sequence is the transaction's
+/// number, and is higher than the sequences of its messages. Sequences only grow, so the participant can recognise a
+/// transaction that is sent again after a crash.
 ///
 /// Several transactions are sent together, and removed here once the participant has stored them.
 final class TransactionOutbox: CommitWaiter {
     /// A step of sending transactions; the order matters.
     enum Step {
         case message(OutboxMessage, of: UInt64)
-        /// The quorum queue settles deliveries that it keeps for a transaction.
+        /// Tells a quorum queue to ack or discard the deliveries that it holds for this transaction.
         case settlement(PreparedName, QuorumSettlement, of: UInt64)
         case end(UInt64)
     }
@@ -19,18 +19,19 @@ final class TransactionOutbox: CommitWaiter {
     enum Phase {
         case sending(next: Int)
         case sent
-        /// The participant has stored them, and they are removed here.
+        /// The participant has stored the transactions, and their messages are being removed from this outbox.
         case settling(next: Int)
     }
 
     let participant: RollForward.Participant
     let messages: ClassicQueue
     let manifests: ClassicQueue
-    /// Keeps the two queues alive: their contents do not.
+    /// Retains the `Queue` objects that own `messages` and `manifests`, because a `ClassicQueue` does not retain its
+    /// owner.
     let owners: [Queue]
     /// Unowned: the node outlives everything it owns.
     unowned(unsafe) let node: Node
-    /// Whether this outbox is in the list of those with work.
+    /// Whether `RollForward` has scheduled this outbox to run.
     var isNoted = false
 
     /// The last transaction that is durable here, and the last one that the participant has stored.
@@ -40,20 +41,22 @@ final class TransactionOutbox: CommitWaiter {
     private var lastRestored: UInt64 = 0
     /// The last transaction that a home may have received before; see `RelayMark.isRepeated`.
     var repeatsUpTo: UInt64 = 0
-    /// Transactions from before the restart for which the quorum queue keeps deliveries, and asks what became of them.
+    /// Transactions from before this node's restart whose outcome the quorum queue has asked for, because it still
+    /// holds deliveries for them.
     private var inDoubt: [PreparedName] = []
     /// Transactions that the participant has not stored, and whether their commits wait for that.
     private var waiting: [(transaction: UInt64, end: TransactionEnd, isAwaited: Bool)] = []
     /// Dead letters of this tick, which form a transaction of their own.
     private var deadLetters = OutboxManifest()
-    /// The version of the topology with which `waiting` was checked for new leaders; 0 if it must be checked.
+    /// The topology version at which `stopWaiting` last checked `waiting`; 0 if it must check again.
     private var checkedVersion: UInt64 = 0
     /// Whether the current steps were sent before and never answered.
     private var isUncertain = false
-    /// The steps that are being sent, and how far; empty in between.
+    /// The steps that are being sent; empty between batches. `phase` tracks their progress.
     private(set) var steps: [Step] = []
     var phase = Phase.sending(next: 0)
-    /// Messages that can be removed once those before them can.
+    /// The sequences of messages that the participant has stored, but that are still behind others in `messages`.
+    /// Messages are removed only from the front.
     private var settled: Set<UInt64> = []
     /// Whether messages are being read back from the journal.
     var isFetching = false
@@ -109,7 +112,7 @@ final class TransactionOutbox: CommitWaiter {
         return number
     }
 
-    /// Transactions that have been posted are durable.
+    /// Called when the transactions up to `number` are durable on this node, so that they may be sent.
     func isDurable(upTo number: UInt64) {
         durable = max(durable, number)
         node.rollForward.note(self)
@@ -232,8 +235,8 @@ final class TransactionOutbox: CommitWaiter {
         abortUncommitted()
     }
 
-    /// Once all transactions committed before the restart have been sent, the others in doubt were never committed:
-    /// aborts them.
+    /// Aborts the transactions in `inDoubt`, once everything that was committed before the restart has been sent. Any
+    /// of them that the quorum queue still holds by then was never committed.
     private func abortUncommitted() {
         guard !inDoubt.isEmpty, case .queue(let id) = participant else { return }
         let next = manifests.ready.firstPlace(from: done + 1) { $0.sequence }
@@ -256,9 +259,9 @@ final class TransactionOutbox: CommitWaiter {
         }
     }
 
-    /// The steps were sent twice. If the home applied them the first time, it ignored them now, and did not wait for
-    /// the mirrors of its queues again. If it has stopped leading such a queue since then, the message may be lost, so
-    /// the commit must not be reported as complete.
+    /// Marks the commits that have messages for mirrored queues as incomplete, after their steps had to be sent twice.
+    /// If the home applied the steps the first time, it ignored the repeat. A message may then be lost, if the home
+    /// stopped leading its queue before the mirrors received it.
     private func noteUncertain() {
         for case .message(let message, let transaction) in steps
         where message.targets.contains(where: { node.queue(id: $0)?.mirroring != nil }) {
@@ -266,19 +269,19 @@ final class TransactionOutbox: CommitWaiter {
         }
     }
 
-    /// The home is down. If another node leads one of its mirrored queues by now, clients must not wait for the home,
-    /// which may be gone permanently. They are told that their commits may be incomplete. The home passes the messages
-    /// on when it is back.
+    /// Called while the home is down. Stops waiting for the commits that have a message for a queue with a new leader,
+    /// because the old home may never return. Their clients are told that the commits may be incomplete. If the home
+    /// does return, it passes the messages on.
     func stopWaiting(for home: UInt32) {
         guard checkedVersion != node.topology.version else { return }
         checkedVersion = node.topology.version
-        var left: [TransactionEnd] = []
+        var abandoned: [TransactionEnd] = []
         waiting.removeAll { posted in
             guard posted.isAwaited, hasNewLeader(posted.transaction, after: home) else { return false }
-            left.append(posted.end)
+            abandoned.append(posted.end)
             return true
         }
-        for end in left { end.partEnded(isDone: false, in: node) }
+        for end in abandoned { end.partEnded(isDone: false, in: node) }
     }
 
     /// Whether a transaction has a message for a queue that this home led when it was committed and does not lead now.
@@ -323,7 +326,7 @@ final class TransactionOutbox: CommitWaiter {
         }
         node.rollForward.note(self)
         guard end == steps.count else { return phase = .settling(next: end) }
-        // Remove a manifest after its messages, but keep the last manifest until there is a newer one: it holds the last
+        // Remove a manifest after its messages. Keep the newest manifest, because it records the last transaction
         // number.
         while manifests.readyCount > 1, let manifest = manifests.firstEntry, manifest.sequence <= done,
             messages.firstEntry.map({ $0.sequence > manifest.sequence }) ?? true

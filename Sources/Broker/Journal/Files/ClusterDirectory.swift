@@ -3,17 +3,19 @@ internal import WarrenPOSIX
 
 /// The data directory of a cluster, which holds a subdirectory for each of its nodes.
 ///
-///     cluster   the number of nodes, which never changes; followed by "begins" until all have a journal
-///     lock      held as long as a process uses it
+///     cluster   the number of nodes, which never changes, followed by "begins" until every node has a journal
+///     lock      locked as long as a process uses the directory
 ///     NAME      the directory of a node
 package final class ClusterDirectory: Sendable {
     package let path: String
     /// The names of the nodes' directories.
     package let members: [String]
     private let lock: Int32
-    /// Whether all nodes have had a journal. After an interrupted first start some have none.
+    /// Whether every node has had a journal at some time. This stays false if the cluster's first start was
+    /// interrupted.
     private let hasBegun: Mutex<Bool>
-    /// Nodes whose journals were gone when the directory was opened, and those that have been asked about since.
+    /// `lost` names the nodes whose journals were missing when the directory was opened. `asked` names the nodes for
+    /// which `hasLostJournal(of:)` has been called since.
     private let atOpening = Mutex<(lost: [String], asked: Set<String>)>(([], []))
 
     /// Opens a cluster's directory for this process alone, and creates it if it is missing. `members` are the names of
@@ -26,13 +28,13 @@ package final class ClusterDirectory: Sendable {
         let nodes = members.count
         let contents = try Self.contents(path)
         hasBegun = Mutex(contents?.hasBegun ?? false)
-        let known = contents?.nodes
-        if let known, known != nodes {
+        let stored = contents?.nodes
+        if let stored, stored != nodes {
             throw StorageError(
-                "\(path) holds a cluster of \(known) nodes, not of \(nodes). Start it with --nodes \(known), or choose another "
+                "\(path) holds a cluster of \(stored) nodes, not of \(nodes). Start it with --nodes \(stored), or choose another "
                     + "directory with --data.")
         }
-        if known == nil { try Self.checkIsFree(path) }
+        if stored == nil { try Self.checkIsFree(path) }
         try DataDirectory.make(path)
         let name = path + "/lock"
         let file = try SystemCall.open(name, O_RDWR | O_CREAT, doing: "opened")
@@ -42,7 +44,7 @@ package final class ClusterDirectory: Sendable {
         }
         lock = file
         do throws(StorageError) {
-            guard known == nil else {
+            guard stored == nil else {
                 try noteBeginning()
                 try checkMajority()
                 var lost: [String] = []
@@ -63,8 +65,8 @@ package final class ClusterDirectory: Sendable {
         SystemCall.close(lock)
     }
 
-    /// Records that all nodes have a journal, if they do. From then on, a missing journal counts as lost. Call this
-    /// once all nodes serve.
+    /// If every node has a journal, records that fact on disk. From then on, a missing journal counts as lost. Call
+    /// this once all nodes are serving.
     /// - Throws: The system's error.
     package func noteBeginning() throws(StorageError) {
         guard !hasBegun.withLock({ $0 }), try journals().count == members.count else { return }
@@ -75,16 +77,17 @@ package final class ClusterDirectory: Sendable {
     /// The directory of a node.
     package func path(of node: String) -> String { path + "/" + node }
 
-    /// Whether a node has lost its journal: it has none, while more than half of all nodes have one. Such a node has
-    /// forgotten what it promised to the others.
+    /// Whether a node has lost its journal, which means that it has none although more than half of the nodes have one.
+    /// Such a node has forgotten the votes and acknowledgements that it gave to the others.
     ///
-    /// The first answer about a node is from when the directory was opened: other nodes may have begun to write since.
+    /// The first call for each node reports the state at the time the directory was opened, because other nodes may
+    /// have begun to write since.
     /// - Throws: If a directory cannot be read.
     package func hasLostJournal(of node: String) throws(StorageError) -> Bool {
-        let known = atOpening.withLock { atOpening in
+        let wasLostAtOpening = atOpening.withLock { atOpening in
             atOpening.asked.insert(node).inserted ? atOpening.lost.contains(node) : nil
         }
-        if let known { return known }
+        if let wasLostAtOpening { return wasLostAtOpening }
         return try lacksJournal(node)
     }
 
@@ -103,6 +106,7 @@ package final class ClusterDirectory: Sendable {
         return found
     }
 
+    /// Throws if half of the nodes or more have lost their journals.
     private func checkMajority() throws(StorageError) {
         guard hasBegun.withLock({ $0 }) else { return }
         let withJournal = try journals()
@@ -116,8 +120,8 @@ package final class ClusterDirectory: Sendable {
     private static func fileName(_ path: String) -> String { path + "/cluster" }
     private static let beginning = "begins"
 
-    /// The number of nodes that a directory names, and whether all have had a journal; nil if it is not a cluster's
-    /// directory.
+    /// Reads the `cluster` file of a directory: the number of nodes, and whether every node has had a journal. Returns
+    /// nil if there is no such file.
     static func contents(_ path: String) throws(StorageError) -> (nodes: Int, hasBegun: Bool)? {
         let name = fileName(path)
         guard SystemCall.exists(name) else { return nil }
@@ -132,7 +136,7 @@ package final class ClusterDirectory: Sendable {
         return (count, words.count == 1)
     }
 
-    /// Refuses the directory of a single node.
+    /// Throws if the directory already holds the data of a single-node broker.
     private static func checkIsFree(_ path: String) throws(StorageError) {
         guard SystemCall.exists(path) else { return }
         let hasJournal = try !DataDirectory.segments(in: path).isEmpty

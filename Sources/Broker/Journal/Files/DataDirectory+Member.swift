@@ -1,9 +1,9 @@
-/// Keeps the incarnation of a cluster member, and checks which kind of node a directory belongs to.
+/// Stores the incarnation of a cluster member, and checks whether a directory belongs to a member or to a single node.
 extension DataDirectory {
     private static func incarnationName(_ path: String) -> String { path + "/incarnation" }
 
-    /// Raises this node's incarnation, the number of its present start, and returns it once it is on disk. Other nodes
-    /// use it to tell the starts apart.
+    /// Increases this node's incarnation, a number that identifies its current run, and returns it once it is on disk.
+    /// Other nodes use the incarnation to tell one run of this node from the next.
     ///
     /// - Parameter floor: The time in seconds. The new incarnation is higher, so that none is reused even if the file
     ///   was lost or restored from an old copy.
@@ -25,7 +25,8 @@ extension DataDirectory {
         return next
     }
 
-    /// Refuses a directory that has a journal but no incarnation: it is not a cluster member's. Changes nothing.
+    /// Throws if the directory has a journal but no incarnation file, because it then does not belong to a cluster
+    /// member.
     static func checkIsMember(_ path: String) throws(StorageError) {
         guard SystemCall.exists(path), !SystemCall.exists(incarnationName(path)), try !segments(in: path).isEmpty else {
             return
@@ -35,7 +36,7 @@ extension DataDirectory {
                 + "a copy, or choose another directory with --data.")
     }
 
-    /// Refuses the directories of clusters and of their members. Changes nothing.
+    /// Throws if the directory belongs to a cluster or to one of its members.
     static func checkIsAlone(_ path: String) throws(StorageError) {
         if let nodes = try ClusterDirectory.contents(path)?.nodes {
             throw StorageError(

@@ -5,8 +5,8 @@ internal import WarrenPOSIX
 ///     lock              held as long as a node uses the directory; contains its process id
 ///     format            the version of the directory's format
 ///     00000001.journal  segments by number
-///     prepared          room for the next segment, filled with zeros
-///     incarnation       only of a cluster member: the number of its last start
+///     prepared          a file of zeros, preallocated to become the next segment
+///     incarnation       identifies the node's latest run; only cluster members have this file
 package final class DataDirectory: Sendable {
     /// The version of the format that this program writes and reads.
     package static let format = 6
@@ -53,6 +53,7 @@ package final class DataDirectory: Sendable {
     /// Unlocks the directory for other processes, even if this object is still in use.
     func release() { flock(lock, LOCK_UN) }
 
+    /// Creates a directory and any missing parent directories.
     static func make(_ path: String) throws(StorageError) {
         var prefix = path.hasPrefix("/") ? "" : "."
         for part in path.split(separator: "/") {
@@ -79,7 +80,8 @@ package final class DataDirectory: Sendable {
                     "\(path) was written by a newer Warren (format \(version), this one knows \(Self.format)). Use that one, "
                         + "or choose another directory with --data.")
             }
-            // This program reads the older format. An older program must not read what is written from now on.
+            // This program can read the older format. Raise the version, so that an older program refuses the records
+            // that are written from now on.
             if version < Self.format { try SystemCall.replace(name, with: "\(Self.format)\n", in: path) }
             return
         }
@@ -124,8 +126,8 @@ package final class DataDirectory: Sendable {
         return numbers.sorted()
     }
 
-    /// Whether a directory holds at least one whole batch. A segment's file is made before its first batch is written, and
-    /// that write may have failed.
+    /// Whether a directory holds at least one complete batch. The existence of a segment file is not enough, because
+    /// the file is created before its first batch is written, and that write may have failed.
     static func hasJournal(in path: String) throws(StorageError) -> Bool {
         for segment in try segments(in: path) {
             let name = file(of: segment, in: path)
@@ -135,7 +137,8 @@ package final class DataDirectory: Sendable {
                 do throws(StorageError) {
                     bytes = try SystemCall.read(name, atMost: limit)
                 } catch {
-                    // A running node may have removed the segment by now. Then it has a later one.
+                    // A running node may have removed this segment since the listing. In that case a later segment
+                    // exists.
                     guard !SystemCall.exists(name) else { throw error }
                     break
                 }
@@ -168,8 +171,9 @@ package final class DataDirectory: Sendable {
     ) throws(StorageError) -> RecoveredJournal {
         var reader = JournalReader(salvages: salvages)
         let numbers = try segments()
-        // Files to be cut once the whole journal has been read: prepared room, and torn ends.
-        var rooms: [(name: String, whole: Int)] = []
+        // Files to truncate once the whole journal has been read: those that end in preallocated zeros, and those that
+        // end in a partly written (torn) batch. `whole` is the number of bytes to keep.
+        var preallocated: [(name: String, whole: Int)] = []
         var torn: [(name: String, whole: Int)] = []
         for (index, number) in numbers.enumerated() {
             progress(Progress(segments: index, total: numbers.count))
@@ -188,7 +192,7 @@ package final class DataDirectory: Sendable {
             if whole > 0 { torn.removeAll() }
             guard whole < bytes.count else { continue }
             if bytes.withUnsafeBytes({ JournalReader.isZero($0, from: whole) }) {
-                rooms.append((name, whole))
+                preallocated.append((name, whole))
             } else {
                 torn.append((name, whole))
             }
@@ -202,9 +206,9 @@ package final class DataDirectory: Sendable {
         }
         // A new journal begins at a random position; see `JournalReader.nextBatch`. Positions stay below 2^62.
         if recovered.end == .zero { recovered.end = JournalPosition(UInt64.random(in: 0..<1 << 60)) }
-        for (name, whole) in rooms + torn { try cut(name, to: whole) }
-        // The last process may have ended before it had synced what it wrote, or may have synced nothing at all. From now
-        // on all of it counts as durable.
+        for (name, whole) in preallocated + torn { try cut(name, to: whole) }
+        // The previous process may not have synced everything that it wrote. Sync it now, because everything that was
+        // recovered counts as durable from here on.
         for number in numbers { try sync(file(of: number)) }
         try SystemCall.syncDirectory(path)
         return recovered
@@ -225,7 +229,8 @@ package final class DataDirectory: Sendable {
         )
     }
 
-    /// Cuts off what follows the last whole batch: a torn batch must not come before what is written from now on.
+    /// Truncates a file after its last complete batch. A torn batch that is followed by new batches would look like
+    /// damage.
     private func cut(_ name: String, to count: Int) throws(StorageError) {
         let file = try SystemCall.open(name, O_WRONLY, doing: "cut")
         defer { close(file) }

@@ -4,13 +4,14 @@ internal import WarrenPOSIX
 /// Keeps a journal's segments in files. One thread writes and syncs the batches, another reads records back, and a
 /// third prepares the next segment.
 ///
-/// Everything but the threads' work happens on the owner's loop.
+/// Everything else runs on the event loop of the storage's owner.
 package final class FileStorage: Storage, @unchecked Sendable {
     /// When a batch counts as durable.
     package enum Sync: String, Sendable, CaseIterable {
-        /// Once it is synced to disk. It then survives a power loss.
+        /// A batch is durable once it is synced to disk. It then survives a power loss.
         case always
-        /// Once the operating system has it. It then survives a crash of the process, but not of the machine.
+        /// A batch is durable once the operating system has it. It then survives a crash of the process, but not of the
+        /// machine.
         case os
     }
 
@@ -22,13 +23,13 @@ package final class FileStorage: Storage, @unchecked Sendable {
     private let reader = WorkerThread(name: "journal reading")
     private let preparer = WorkerThread(name: "journal room")
 
-    /// Only touched on the loop.
+    /// The completion handler of the write in progress. Accessed only on the event loop.
     private var waiting: ((StorageError?) -> Void)?
 
     /// Whether the owner has ended. Nothing is written and no callback is called after that.
     private let isAbandoned = Atomic(false)
 
-    /// Only touched on the writer's thread, and after its end.
+    /// This property and the next three are accessed only on the writer thread, or after that thread has ended.
     private var file: Int32 = -1
     private var fileName = ""
     private var failure: StorageError?
@@ -37,8 +38,8 @@ package final class FileStorage: Storage, @unchecked Sendable {
     /// Only touched on the reader's thread.
     private let opened: SegmentFiles
 
-    /// Keeps the journal in a directory. `post` runs its closure on the owner's loop. `roomBytes` are prepared ahead
-    /// for the next segment.
+    /// Creates a storage in a directory. `post` must run its closure on the owner's event loop. `roomBytes` is the size
+    /// of the file that is preallocated for the next segment.
     package init(
         _ directory: DataDirectory, sync: Sync, roomBytes: Int = room(for: Journal.segmentBytes),
         post: @escaping @Sendable (@escaping @Sendable () -> Void) -> Void
@@ -71,7 +72,7 @@ package final class FileStorage: Storage, @unchecked Sendable {
         }
     }
 
-    /// Removes the segment's file off the loop, after the reads that were requested before.
+    /// Removes the segment's file on the reader thread, after all reads that were requested earlier.
     package func remove(segment: UInt64) { reader.run { [opened] in opened.remove(segment) } }
 
     /// Reads on a thread of its own.
@@ -126,8 +127,8 @@ package final class FileStorage: Storage, @unchecked Sendable {
         close()
     }
 
-    /// Simulates a power loss. Bytes that were not synced are lost too, except at most `torn` bytes of the batch that
-    /// was being written. Blocks.
+    /// Simulates a power loss. All bytes that were not synced are lost, except for at most `torn` bytes of the batch
+    /// that was being written. Blocks.
     /// - Throws: The system's error.
     package func losePower(torn: Int) throws(StorageError) {
         isAbandoned.store(true, ordering: .releasing)
@@ -177,9 +178,10 @@ package final class FileStorage: Storage, @unchecked Sendable {
         file = -1
     }
 
-    // MARK: Room
+    // MARK: Preallocation
 
-    /// The bytes to prepare for a segment. Its last batch ends beyond the segment's limit, so a little is added.
+    /// The number of bytes to preallocate for a segment. This is a little more than `segmentBytes`, because a segment's
+    /// last batch extends beyond that limit.
     package static func room(for segmentBytes: Int) -> Int { segmentBytes + segmentBytes / 32 }
 
     private var preparedName: String { directory.path + "/prepared" }
@@ -188,8 +190,9 @@ package final class FileStorage: Storage, @unchecked Sendable {
     /// preallocate at the same moment, and a node stops if a write finds the disk full.
     private static let minFreeSpaceFactor = 16
 
-    /// Fills a file with zeros for the next segment: writing into existing blocks costs the disk half as much as making
-    /// a file grow. If this fails, or little room is left on the disk, the segment is a file that grows.
+    /// Preallocates the next segment by filling a file with zeros, because writing into existing blocks costs the disk
+    /// half as much as growing a file. If this fails, or the disk is nearly full, the next segment starts empty and
+    /// grows.
     private func prepare() {
         let name = preparedName
         let draft = preparedName + ".new"

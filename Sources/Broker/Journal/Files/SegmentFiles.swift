@@ -22,7 +22,8 @@ final class SegmentFiles: @unchecked Sendable {
         try SystemCall.read(try file(of: segment), at: offset, into: target, directory.file(of: segment))
     }
 
-    /// Reads up to `count` bytes from a segment's beginning, and closes the file: it is read only once.
+    /// Reads up to `count` bytes from the beginning of a segment. Closes the file afterwards, because a whole segment
+    /// is read only once.
     func readAll(_ segment: UInt64, _ count: Int) throws(StorageError) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: count)
         let file = try file(of: segment)
@@ -57,7 +58,7 @@ final class SegmentFiles: @unchecked Sendable {
     func remove(_ segment: UInt64) {
         unneeded.append(segment)
         while let oldest = unneeded.first {
-            // While the file is open, its disk space is not free.
+            // Close the file first, because the disk space of an open file is not freed.
             close(oldest)
             guard unlink(directory.file(of: oldest)) == 0 || errno == ENOENT else { return }
             unneeded.removeFirst()

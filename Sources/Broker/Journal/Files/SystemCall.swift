@@ -43,7 +43,8 @@ enum SystemCall {
         }
     }
 
-    /// Makes the written bytes durable. A failure is final: it is not known which of them the disk has.
+    /// Makes the written bytes durable. A failed sync must not be retried, because it is unknown which bytes reached
+    /// the disk.
     static func sync(_ file: Int32, _ path: String) throws(StorageError) {
         #if canImport(Darwin)
             let result = fcntl(file, F_FULLFSYNC)

@@ -1,12 +1,13 @@
 internal import WarrenPOSIX
 
-/// The bytes of a journal's files that may not be on disk: a loss of power may destroy them.
+/// Tracks the bytes of a journal's files that may not be on disk yet, so that a simulated power loss can destroy them.
 struct UnsyncedBytes {
-    /// Whether every batch is synced, and every new segment's name.
+    /// Whether the storage syncs every batch, and the directory entry of every new segment.
     private let syncs: Bool
-    /// If nothing is synced: the segments begun since the start. A loss of power may remove all of them.
+    /// The segments created since the node started, all of which a power loss may remove. Used only if `syncs` is
+    /// false.
     private var begun: [UInt64] = []
-    /// If batches are synced: the one that is being written, or is not synced yet.
+    /// The latest batch, until it has been synced. Used only if `syncs` is true.
     private var last: (segment: UInt64, bytes: Range<Int>)?
 
     init(syncs: Bool) { self.syncs = syncs }
@@ -21,8 +22,8 @@ struct UnsyncedBytes {
 
     mutating func synced() { last = nil }
 
-    /// Removes the unsynced bytes from the closed files. At most `torn` bytes of the last batch stay; the rest becomes
-    /// zeros, as in prepared room.
+    /// Removes the unsynced bytes from the files, which must be closed. At most `torn` bytes of the last batch are
+    /// kept. The rest of that batch is overwritten with zeros, like preallocated space.
     func lose(in directory: DataDirectory, keeping torn: Int) throws(StorageError) {
         // Remove the newest segment first, so that an interruption leaves no gap between segments.
         for segment in begun.reversed() {

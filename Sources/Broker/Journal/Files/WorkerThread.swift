@@ -2,7 +2,7 @@ internal import WarrenPOSIX
 
 /// A thread that carries out work in order and sleeps in between.
 final class WorkerThread: @unchecked Sendable {
-    /// What the thread and its owner share, under the mutex.
+    /// The state that the thread shares with its owner, guarded by `mutex`.
     private final class Shared: @unchecked Sendable {
         let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
         let changed = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)

@@ -1,7 +1,7 @@
 internal import CWarrenJournal
 internal import WarrenBasics
 
-/// The beginning of a batch. Numbers are little-endian.
+/// The header of a batch. Numbers are little-endian.
 ///
 ///     0   magic            4 bytes
 ///     4   checksum         4 bytes   CRC-32C of everything after it
@@ -58,7 +58,7 @@ extension BatchHeader {
     }
 }
 
-/// The beginning of a record. The payload follows, then zeros up to a multiple of 8.
+/// The header of a record. It is followed by the payload, padded with zeros to a multiple of 8 bytes.
 ///
 ///     0   size             4 bytes   of the payload
 ///     4   kind             1 byte

@@ -1,8 +1,9 @@
-/// A node's journal: records of everything that must outlive the node, in order, and how many of them are durable.
+/// A node's journal: the ordered records of everything that must survive a restart. It tracks how many of them are
+/// durable.
 ///
-/// The loop appends during a tick and flushes at its end. While one batch is being written the next one collects
-/// records, so that one sync serves every queue, channel and transaction that came meanwhile. To wait for durability,
-/// remember ``appended`` and wait until ``durable`` reaches it.
+/// The node's event loop appends records during a tick and flushes them at its end. While one batch is being written,
+/// the next batch collects records, so that one sync serves every queue, channel and transaction that appended in the
+/// meantime. To wait for durability, remember ``appended`` and wait until ``durable`` reaches it.
 public struct Journal {
     /// The size in bytes at which a segment is full and the next one is started.
     public static let segmentBytes = 32 << 20
@@ -15,21 +16,24 @@ public struct Journal {
     public private(set) var appended: JournalPosition
     /// The position up to which all records are durable.
     public private(set) var durable: JournalPosition
-    /// The segment of the last record, and the offset in it at which the next batch begins.
+    /// The number of the segment that holds the last record.
     public private(set) var segment: UInt64
+    /// The offset in `segment` at which the next batch begins.
     private var offset = 0
     private var sequence: UInt64
+    /// The batch that collects new records.
     private var gathering = JournalBatch()
+    /// An empty batch that replaces `gathering` at the next flush; nil while a batch is being written.
     private var spare: JournalBatch? = JournalBatch()
     private var isWriting = false
     /// The location of the last record.
     public private(set) var location = JournalLocation.none
-    /// Every record before this one has been written, so that it can be read back.
+    /// All records before this location have been written and can be read back.
     public private(set) var readable = JournalLocation.none
     private var handedEnd = JournalLocation.none
     /// The error after which nothing is written any more.
     package private(set) var failure: StorageError?
-    /// Bytes of all segments that have not been removed, in the order of their numbers.
+    /// The size of each segment that has not been removed, in ascending order of segment number.
     package private(set) var segmentSizes: [SegmentSize] = []
 
     /// Continues the journal that was recovered from its storage, or begins a new one.
@@ -62,7 +66,7 @@ public struct Journal {
         return payload
     }
 
-    /// The segment that the next record will go to.
+    /// Returns the segment that the next record will go to, and starts a new segment if the current one is full.
     public mutating func openSegment() -> UInt64 {
         if gathering.isEmpty, offset >= segmentLimit {
             segment += 1
@@ -77,12 +81,12 @@ public struct Journal {
         appended = JournalPosition(appended.rawValue + UInt64(BatchHeader.byteCount))
     }
 
-    /// Counts bytes without keeping them, so that confirms still wait for the storage's answer.
+    /// Advances ``appended`` without storing a record, so that a confirm still waits until the storage has answered.
     public mutating func pass(byteCount: Int) {
         appended = JournalPosition(appended.rawValue + UInt64(max(byteCount, 1)))
     }
 
-    /// Whether something waits to be handed to the storage.
+    /// Whether a flush can begin: new records are waiting, no write is in progress, and no write has failed.
     public var hasUnwritten: Bool { !isWriting && failure == nil && written < appended }
     /// Memory of records that the storage has not written yet, in bytes.
     public var pendingBytes: Int {
@@ -94,11 +98,12 @@ public struct Journal {
         guard failure == nil else { return false }
         return isWriting || durable < appended
     }
-    /// Everything up to here is durable or on its way to the storage.
+    /// The position up to which all records are durable or being written.
     public var written: JournalPosition { isWriting ? handedOver : durable }
     private var handedOver = JournalPosition.zero
 
-    /// The batch to hand to the storage: nil while one is under way or nothing has been appended.
+    /// Starts a flush and returns the batch to write. Returns nil if a write is in progress or there is nothing to
+    /// write.
     package mutating func beginFlush() -> (storage: any Storage, batch: JournalBatch)? {
         guard hasUnwritten else { return nil }
         isWriting = true

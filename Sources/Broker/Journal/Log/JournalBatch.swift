@@ -2,7 +2,7 @@
 /// `RecordHeader`. The loop fills a batch and hands it to the thread that writes it.
 public final class JournalBatch: @unchecked Sendable {
     static let firstCapacity = 1 << 16
-    /// No record is longer, not even one with the largest message.
+    /// An upper bound on the size of a record, large enough for the largest message.
     static let maxRecordBytes = 1 << 30
     /// A batch that has grown beyond this size frees its memory when it is reset.
     private static var maxRetainedBytes: Int { 1 << 24 }
@@ -41,7 +41,7 @@ public final class JournalBatch: @unchecked Sendable {
         let size = header.recordBytes
         if byteCount + size > capacity { grow(size) }
         let record = memory + byteCount
-        // The last word holds the padding.
+        // Zero the record's last 8 bytes, so that any padding after the payload is zero.
         (record + size - 8).storeBytes(of: 0, as: UInt64.self)
         header.write(to: record)
         byteCount += size
@@ -58,7 +58,7 @@ public final class JournalBatch: @unchecked Sendable {
         memory = larger
     }
 
-    /// Fills the header, all but the checksum.
+    /// Writes the batch's header, except for the checksum.
     func close(segment: UInt64, offset: Int, sequence: UInt64, position: UInt64, durable: UInt64) {
         self.segment = segment
         self.offset = offset
@@ -69,7 +69,7 @@ public final class JournalBatch: @unchecked Sendable {
         ).write(to: memory)
     }
 
-    /// Adds the checksums. The thread that writes the batch does this, to save the loop the time.
+    /// Adds the checksums. This runs on the writer thread, so that the event loop does not spend time on it.
     public func seal() {
         let memory = memory
         let bytes = bytes

@@ -10,10 +10,10 @@ package final class JournalFetch: @unchecked Sendable {
     /// The maximum size of one read; a single record may be longer.
     static let spanBytes = 4 << 20
 
-    /// One record.
+    /// A request for one record.
     package struct Piece: Sendable {
         package let location: JournalLocation
-        /// About how many bytes its payload has; a wrong guess costs a second read.
+        /// The estimated size of the payload in bytes. An estimate that is too low costs a second read.
         package let expectedBytes: Int
         fileprivate var found: Found?
 
@@ -41,22 +41,23 @@ package final class JournalFetch: @unchecked Sendable {
         describe: (JournalDamage) -> StorageError
     ) {
         let order = pieces.indices.sorted { pieces[$0].location < pieces[$1].location }[...]
-        var next = order.startIndex
-        while next < order.endIndex {
-            let first = pieces[order[next]]
+        // Group records that lie close together in one segment into runs, and fetch each run with a single read.
+        var runStart = order.startIndex
+        while runStart < order.endIndex {
+            let first = pieces[order[runStart]]
             var end = Self.end(of: first)
-            var last = next + 1
-            while last < order.endIndex {
-                let piece = pieces[order[last]]
+            var runEnd = runStart + 1
+            while runEnd < order.endIndex {
+                let piece = pieces[order[runEnd]]
                 guard piece.location.segment == first.location.segment,
                     piece.location.offset <= end + Self.gapBytes,
                     Self.end(of: piece) - first.location.offset <= Self.spanBytes
                 else { break }
                 end = max(end, Self.end(of: piece))
-                last += 1
+                runEnd += 1
             }
-            readRun(order[next..<last], from: first.location, count: end - first.location.offset, read, describe)
-            next = last
+            readRun(order[runStart..<runEnd], from: first.location, count: end - first.location.offset, read, describe)
+            runStart = runEnd
         }
     }
 

@@ -1,7 +1,7 @@
 /// Where a record lies on the disk: its segment and the byte at which it begins there.
 ///
-/// A location is an address, not an identity. Code that keeps one must also keep the segment from being removed, and
-/// must change the location when compaction moves the record. Locations grow in the order of the log.
+/// A record's location can change. Code that stores a location must keep that segment from being removed, and must
+/// update the location when compaction moves the record. Later records have greater locations.
 @frozen
 public struct JournalLocation: Hashable, Comparable, BitwiseCopyable, Sendable {
     /// The segment's number in the upper 32 bits, and the offset in the lower 32 bits. 0 means no location.
@@ -11,8 +11,8 @@ public struct JournalLocation: Hashable, Comparable, BitwiseCopyable, Sendable {
     @inlinable
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
-    /// The location of a byte in a segment. Offsets stay below 4 GiB, because publishers are not read while much waits
-    /// for the disk.
+    /// The location of a byte in a segment. Offsets stay below 4 GiB, because the broker stops reading from publishers
+    /// while too much data is waiting to be written.
     @inlinable
     public init(segment: UInt64, offset: Int) {
         rawValue = segment << 32 | UInt64(truncatingIfNeeded: offset) & 0xFFFF_FFFF

@@ -6,11 +6,11 @@ package struct RecoveredJournal: Hashable, Sendable {
     package var end = JournalPosition.zero
     /// The segment with the highest number; 0 where there is none.
     package var lastSegment: UInt64 = 0
-    /// The sequence of the next batch.
+    /// The sequence number of the next batch.
     package var nextSequence: UInt64 = 1
     /// Bytes in use of each segment, by number.
     package var segments: [SegmentSize] = []
-    /// Damaged places that were left out, if that was allowed.
+    /// The damaged places that were skipped in salvage mode.
     package var damage: [JournalDamage] = []
 
     /// A journal that has not begun.
@@ -44,7 +44,7 @@ package struct JournalDamage: Error, Hashable, Sendable, CustomStringConvertible
         self.reason = reason
     }
 
-    /// The journal is missing, although there was one.
+    /// The damage that is reported when a node's whole journal has disappeared.
     package static let gone = JournalDamage(segment: 0, offset: 0, reason: "the journal is gone")
 
     /// The reason, with its place if there is one.
@@ -55,7 +55,7 @@ package struct JournalDamage: Error, Hashable, Sendable, CustomStringConvertible
 package struct JournalRecord {
     /// The record's kind, as numbered by the journal's owner.
     package let kind: UInt8
-    /// Valid during the call.
+    /// The record's bytes. They are valid only inside the closure that receives the record.
     package let payload: UnsafeRawBufferPointer
     /// The segment and the offset of the record's header.
     package let location: JournalLocation
@@ -74,23 +74,25 @@ extension JournalRecord {
 
 /// Reads segments in order and yields their records. It does no I/O, so tests can pass it any bytes.
 ///
-/// A batch is written only when all before it are durable. So unreadable bytes with no whole batch after them are the
-/// torn end of the journal. They are damage if a whole batch follows, or if a batch says that more was durable.
+/// A batch is written only when all earlier batches are durable. So unreadable bytes with no complete batch after them
+/// are a write that was interrupted: the journal's "torn end". They are damage instead if a complete batch follows
+/// them, or if a batch header shows that they were already durable.
 package struct JournalReader {
     private(set) var recovered = RecoveredJournal()
     private let salvages: Bool
-    /// The place from which the journal cannot be read: its torn end, unless a whole batch follows.
+    /// The first unreadable place after the last complete batch. It is the torn end, unless a later segment has a
+    /// complete batch.
     private var torn: JournalDamage?
     /// The position at which the next batch begins; nil if something before it is missing.
     private var expected: UInt64?
     private var highestDurable: UInt64 = 0
     private var isFirst = true
 
-    /// Makes a reader that stops at damage, or with `salvages` leaves it out.
+    /// Creates a reader that throws on damage, or skips the damaged bytes if `salvages` is true.
     package init(salvages: Bool = false) { self.salvages = salvages }
 
-    /// Reads the next segment; numbers ascend. Returns the length of its readable part: the rest is to be cut off once
-    /// everything has been read.
+    /// Reads the next segment. Segments must be passed in ascending order. Returns the length of the readable part; the
+    /// caller truncates the rest once all segments have been read.
     /// - Throws: If durable bytes are damaged.
     package mutating func read(
         segment: UInt64, _ bytes: UnsafeRawBufferPointer, _ visit: (JournalRecord) -> Void
@@ -127,7 +129,7 @@ package struct JournalReader {
     }
 
     /// The result once all segments have been read.
-    /// - Throws: If more was durable than could be read.
+    /// - Throws: If a batch header shows that the journal was durable beyond the last readable batch.
     package mutating func finish() throws(JournalDamage) -> RecoveredJournal {
         if highestDurable > recovered.end.rawValue {
             let damage =
@@ -153,7 +155,7 @@ package struct JournalReader {
         }
         let batch = UnsafeRawBufferPointer(rebasing: bytes[offset..<offset + size])
         guard BatchHeader.checksum(ofBatch: batch) == header.checksum else { return .none("the checksum is wrong") }
-        // No journal reaches such counts, and adding to them could overflow.
+        // No real journal reaches a sequence number or a position of 2^62, and adding to such values could overflow.
         guard header.sequence >> 62 == 0, header.position >> 62 == 0 else {
             return .none("a batch with impossible counts")
         }
@@ -161,7 +163,7 @@ package struct JournalReader {
         return .whole(header)
     }
 
-    /// Checks that a batch follows the one before.
+    /// Checks that a batch directly follows the previous batch, and advances the recovered state past it.
     private mutating func follow(_ header: BatchHeader, _ segment: UInt64, _ offset: Int) throws(JournalDamage) {
         if let torn {
             guard salvages else { throw torn }
@@ -197,9 +199,9 @@ package struct JournalReader {
 
     /// The offset of the segment's next whole batch after `offset`.
     ///
-    /// A client's message may hold bytes that look like a batch. So a batch counts only if it names its own position in
-    /// the journal, which no client knows, because a journal begins at a random one. This also avoids computing a
-    /// checksum at other offsets.
+    /// A client's message may contain bytes that look like a batch. So a batch counts only if its header holds the
+    /// correct journal position. No client can know that position, because each journal begins at a random position.
+    /// The check also avoids computing a checksum at the wrong offsets.
     private func nextBatch(after offset: Int, of bytes: UnsafeRawBufferPointer, _ segment: UInt64) -> Int? {
         var cursor = offset + 8
         while cursor + BatchHeader.byteCount <= bytes.count {
@@ -217,7 +219,7 @@ package struct JournalReader {
     /// Whether all bytes from `offset` to the end are zero.
     static func isZero(_ bytes: UnsafeRawBufferPointer, from offset: Int) -> Bool {
         var cursor = offset
-        // Word by word, because prepared room is megabytes of zeros.
+        // Compare 8 bytes at a time, because preallocated space is megabytes of zeros.
         while cursor + 8 <= bytes.count {
             if bytes.loadUnaligned(fromByteOffset: cursor, as: UInt64.self) != 0 { return false }
             cursor += 8

@@ -1,4 +1,4 @@
-/// All records of one segment, read back so that compaction can write the needed ones again.
+/// All records of one segment, read back so that compaction can rewrite those that are still needed.
 package final class SegmentContents: @unchecked Sendable {
     package let segment: UInt64
     private var bytes: [UInt8] = []
@@ -33,7 +33,7 @@ package final class SegmentContents: @unchecked Sendable {
         if let damage = reader.recovered.damage.first { failure = describe(damage) }
     }
 
-    /// Records that could be read.
+    /// The number of records that could be read.
     package var recordCount: Int { records.count }
 
     /// Calls `body` with a record, valid during the call.

@@ -1,9 +1,9 @@
 /// The storage of a journal's bytes.
 ///
-/// No call waits. Each answer is a callback on the caller's loop: a disk answers from another thread, the simulator at
-/// a time chosen by its seed, and memory at once.
+/// No method blocks. Each reports its result by a callback on the caller's event loop. File storage works on another
+/// thread first, the simulator waits for a time chosen by its seed, and volatile storage calls back at once.
 package protocol Storage: AnyObject {
-    /// Whether bytes are kept at all. If not, no records need be made.
+    /// Whether this storage keeps any bytes. If it does not, callers need not create records.
     var keepsBytes: Bool { get }
 
     /// Bytes that may still be written; nil if unknown or unlimited.
@@ -58,9 +58,9 @@ package final class VolatileStorage: Storage {
     /// Does nothing: there are no segments.
     package func remove(segment: UInt64) {}
 
-    /// Finds nothing: each record fails.
+    /// Completes without reading, so every record of the fetch fails.
     package func fetch(_ fetch: JournalFetch, completed: @escaping () -> Void) { completed() }
 
-    /// Finds nothing.
+    /// Completes without reading, so the contents stay empty.
     package func read(_ contents: SegmentContents, byteCount: Int, completed: @escaping () -> Void) { completed() }
 }

@@ -1,7 +1,7 @@
 /// Where a record lies in memory: its segment and the byte it starts at.
 ///
-/// A position is an address, not an identity: it changes when a message leaves memory and is read back. A message is
-/// identified by its queue and its sequence in it.
+/// A position does not identify a message, because it changes when the message is paged out and read back. A message is
+/// identified by its queue and its sequence number in that queue.
 @frozen
 public struct RecordPosition: Hashable, BitwiseCopyable, Sendable {
     /// The segment in the upper 32 bits, the byte in the lower.

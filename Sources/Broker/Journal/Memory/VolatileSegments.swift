@@ -1,17 +1,18 @@
 /// Records in anonymous memory: a log cut into segments, each freed when the last record in it is released.
 ///
-/// A record counts its references, so that a message in many queues has its body in memory once. An allocation only
-/// raises an offset. When the last record of the segment being filled is released, filling starts at its beginning
-/// again: a queue whose consumers keep up stays in a few warm cache lines.
+/// Records are reference-counted, so that the body of a message in many queues is stored only once. Allocating a record
+/// only advances an offset. When the active segment becomes empty, filling restarts at its beginning, so a queue whose
+/// consumers keep up reuses the same few cache lines.
 ///
-/// A record that outlives its neighbours keeps a whole segment in memory. Its owner may `relocate` it when it `isLone`.
+/// A record that outlives its neighbours keeps a whole segment in memory. `isLone` detects this, and the record's owner
+/// may then call `relocate`.
 ///
 /// Not thread-safe: it belongs to one node's loop.
 public final class VolatileSegments {
     /// Bytes of an ordinary segment: a little over a MiB, so that four pieces of a quarter MiB fit with their headers.
     /// A larger record gets a segment of its own.
     public static let segmentBytes = 1 << 20 + 4096
-    /// Empty segments kept for reuse instead of being given back to the system.
+    /// The maximum number of empty segments that are kept for reuse instead of being returned to the system.
     static let sparesKept = 8
     @usableFromInline static let headerBytes = 8
 
@@ -45,8 +46,9 @@ public final class VolatileSegments {
     private(set) var slotCount = 0
     private var freeSlots: [Int] = []
     private var spares: [UnsafeMutableRawPointer] = []
+    /// The index of the segment that new records are allocated in.
     @exclusivity(unchecked) @usableFromInline var active: Int
-    /// Where lone records are packed together; nil while there are none.
+    /// The index of the segment that receives relocated records; nil while there is no such segment.
     private var relocationSlot: Int?
 
     /// Memory held, spare segments included, in bytes.
@@ -58,7 +60,7 @@ public final class VolatileSegments {
     /// Bytes of the records and parts of bodies that are not released yet.
     public var liveBytes: Int { (0..<slotCount).reduce(0) { $0 + segments[$1].live } }
 
-    /// Empty, with one segment ready.
+    /// Creates an empty log with one segment allocated.
     public init() {
         slotCapacity = 16
         segments = .allocate(capacity: slotCapacity)
@@ -91,7 +93,7 @@ public final class VolatileSegments {
     /// The record's bytes, valid until its last release.
     @inlinable
     public func bytes(of record: RecordPosition) -> UnsafeMutableRawPointer {
-        // A position is valid only as long as its memory.
+        // The segment of a record that has not been released always has memory.
         segments[record.segment].base.unsafelyUnwrapped + record.offset + Self.headerBytes
     }
 
@@ -147,7 +149,8 @@ public final class VolatileSegments {
         return slot != active && slot != relocationSlot && segments[slot].live < segments[slot].capacity / 4
     }
 
-    /// Copies a lone record into a segment with others, and releases the old one once. The copy has one reference.
+    /// Copies a lone record into the segment for relocated records, and drops one reference to the original. The copy
+    /// has one reference.
     public func relocate(_ record: RecordPosition) -> RecordPosition {
         let old = bytes(of: record)
         let size = (old - Self.headerBytes).load(as: Header.self).size

@@ -25,12 +25,13 @@ final class ChangeSignal: Sendable {
             let version = state.withLock { $0.version }
             if condition() { return }
             await withCheckedContinuation { continuation in
-                let isLate = state.withLock { state in
+                // If `fire` was called since the condition was checked, check again instead of waiting.
+                let hasFired = state.withLock { state in
                     guard state.version == version else { return true }
                     state.waiting.append(continuation)
                     return false
                 }
-                if isLate { continuation.resume() }
+                if hasFired { continuation.resume() }
             }
         }
     }

@@ -9,7 +9,7 @@ final class ClusterEvents: Sendable {
     /// The maximum number of events that are kept; the oldest is dropped first.
     private static let maxCount = 1024
 
-    /// The time on the clock of all nodes.
+    /// The current time on the monotonic clock that all nodes share.
     static var now: Instant { Instant(nanoseconds: DispatchTime.now().uptimeNanoseconds) }
 
     /// Records an event that happens now.

@@ -20,7 +20,7 @@ final class ClusterLinks: Sendable {
     private let inboxes: [PeerInbox]
     private let state: Mutex<State>
 
-    /// The links between the nodes with these inboxes; no node runs yet.
+    /// Creates a link between each pair of nodes, given their inboxes. All links are closed, because no node runs yet.
     init(_ inboxes: [PeerInbox]) {
         self.inboxes = inboxes
         let count = UInt32(inboxes.count)

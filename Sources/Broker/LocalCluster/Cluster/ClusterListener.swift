@@ -14,7 +14,7 @@ struct NodePort: Sendable {
     var address: String { "\(reserved.host):\(reserved.port)".bracketingHost }
 }
 
-/// An AMQP port of a node of a cluster: open while the node serves. On the node's loop only.
+/// The listener on an AMQP port of a cluster node. Use it only on that node's event loop.
 ///
 /// While the node does not serve, its port is closed: connections are refused at once, and clients go on to the next
 /// node. Accepting and then closing them would look like a faulty broker.
@@ -40,7 +40,8 @@ final class ClusterListener {
 
     var isOpen: Bool { channel != nil }
 
-    /// Opens the port for a driver's node, or closes it with nil; an opening in progress is finished first.
+    /// Opens the port for the driver's node, or closes the port if `driver` is nil. If the port is just being opened,
+    /// that finishes first.
     func serve(_ driver: NodeDriver?) {
         self.driver = driver
         updatePort()

@@ -7,16 +7,17 @@ package struct ClusterOptions: Sendable {
     /// The maximum number of nodes in a cluster.
     package static let maxNodes = 7
 
-    /// Nodes, 2 to ``maxNodes``. More than half of them must be up for any to serve.
+    /// The number of nodes, from 2 to ``maxNodes``. No node serves clients unless more than half of them are up.
     package var nodes: Int
     /// Address to listen on.
     package var host: String
-    /// AMQP port of the first node; node `k` has this one plus `k - 1`. 0 means any free one for each, nil none.
+    /// The AMQP port of the first node. Node `k` listens on `port + k - 1`. With 0, each node takes any free port; with
+    /// nil, there is no plain AMQP port.
     package var port: Int?
     /// The first node's port for AMQP over TLS. The other nodes count up from it, as for ``port``.
     package var amqps: AMQPSPort?
-    /// Holds a directory with the durable state of each node. Nil for a temporary one that is removed at the end; even
-    /// there, synced data survives the crash of a node.
+    /// The data directory, which has a subdirectory for each node. If nil, a temporary directory is used and is removed
+    /// when the cluster stops. Synced data survives the crash of a node in either case.
     package var data: DataOptions?
     /// Whether users may inject faults through the endpoints.
     package var allowsFaults: Bool
@@ -39,7 +40,7 @@ package struct ClusterOptions: Sendable {
 }
 
 extension ClusterOptions {
-    /// Reserves the ports of the node with this index from 0. Throws `ListenError` if one is taken.
+    /// Reserves the ports of the node with this zero-based index. Throws `ListenError` if a port is taken.
     func reservePorts(of index: Int) throws -> [NodePort] {
         func reserve(_ first: Int) throws -> ReservedPort {
             try ReservedPort(host: host, port: first == 0 ? 0 : first + index)

@@ -6,7 +6,8 @@ final class LinkEnds: ClusterTransport {
     private let inboxes: [PeerInbox]
     private let links: ClusterLinks
     private let clock: () -> Instant
-    /// For each peer, the opening number of the link as this node knows it; 0 while the link is closed.
+    /// For each peer, the number that identifies the link's current opening (see `PeerInbox.Parcel.Content.opened`), as
+    /// far as this node has been told. It is 0 while the link is closed.
     private var openings: [UInt64]
 
     init(_ number: UInt32, _ inboxes: [PeerInbox], _ links: ClusterLinks, clock: @escaping () -> Instant) {
@@ -24,7 +25,7 @@ final class LinkEnds: ClusterTransport {
         if outcome == .full { links.overflowed(number, peer) }
     }
 
-    /// Delivers the parcels that are due to the node; returns when the next one is due.
+    /// Passes the node all parcels whose arrival time has come. Returns the arrival time of the next parcel, if any.
     func deliver(to node: Node, now: Instant) -> Instant? {
         let (parcels, next) = inboxes[Int(number) - 1].dequeue(now: now.nanoseconds)
         for parcel in parcels {

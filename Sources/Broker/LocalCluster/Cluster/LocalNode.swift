@@ -26,6 +26,8 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
         /// Why one of its ports could not be opened.
         var listenFailure: ListenError?
 
+        /// Whether the node can answer questions about queues and other objects: it runs, and has served since its
+        /// start.
         var knowsObjects: Bool { phase == .running && hasServed }
     }
 
@@ -45,7 +47,8 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
     private let listeners: [ClusterListener]
     private var deliveryAlarm: Scheduled<Void>?
 
-    /// Called on the loop after `state` was updated, with the old and the new state; not for a pause.
+    /// Called on the event loop with the old and the new state after each update of `state`. It is not called when the
+    /// node is paused.
     var changed: @Sendable (_ before: View, _ now: View) -> Void = { _, _ in }
     /// Called once when the disk of its node fails.
     var diskFailed: @Sendable (StorageError) -> Void = { _ in }
@@ -67,7 +70,7 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
         }
     }
 
-    /// Opens the ports for a driver's node, or closes them with nil.
+    /// Opens the ports for the driver's node, or closes them if `driver` is nil.
     private func listen(for driver: NodeDriver?) {
         for listener in listeners { listener.serve(driver) }
     }
@@ -204,7 +207,8 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
         await onLoop(leavesPause: true) { [self] in update { $0.phase = .running } }
     }
 
-    /// Runs work on the loop, even while the node is paused.
+    /// Runs work on the node's thread, even while the node is paused. If `leavesPause` is true, a pause ends after the
+    /// work.
     @discardableResult
     func onLoop<Value>(leavesPause: Bool = false, _ work: @escaping @Sendable () -> Value) async -> Value {
         await withCheckedContinuation { (continuation: CheckedContinuation<Carried<Value>, Never>) in
@@ -224,7 +228,7 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
 
     // MARK: The control plane
 
-    /// The queues whose confirms are recorded, also after the node's next start.
+    /// The queues whose confirms are recorded. The list is kept here so that it survives a restart of the node.
     let watched = Mutex<[QueueID]>([])
 
     /// Records the confirms of these queues from now on.

@@ -6,9 +6,9 @@ final class PeerInbox: Sendable {
     /// Bytes from another node, or a change of its link.
     struct Parcel: Sendable {
         enum Content: Sendable {
-            /// Bytes that the sender's node sent at once.
+            /// The bytes of one `send` call by the other node.
             case bytes([UInt8])
-            /// The link was opened. The number is unique to this opening.
+            /// The link was opened. Each time a link opens it gets a new number, called its "opening".
             case opened(UInt64)
             /// The link was lost, with all bytes that were on their way.
             case reset
@@ -18,7 +18,7 @@ final class PeerInbox: Sendable {
 
         let from: UInt32
         let content: Content
-        /// When it arrives, nanoseconds on the loop's clock.
+        /// The parcel's arrival time, in nanoseconds on the event loop's clock.
         let due: UInt64
     }
 
@@ -31,7 +31,8 @@ final class PeerInbox: Sendable {
         case full
     }
 
-    /// Bytes that may wait in one direction of a link. A paused or slow node must not let memory grow without end.
+    /// The maximum number of bytes that may wait in one direction of a link, so that a paused or slow node does not
+    /// make memory grow without limit.
     static let maxLaneBytes = 64 << 20
 
     fileprivate struct Lane {
@@ -61,7 +62,7 @@ final class PeerInbox: Sendable {
         self.wake = wake
     }
 
-    /// Posts bytes from a node, sent under one opening of the link.
+    /// Posts bytes from a node. They are dropped unless `opening` is the number of the link's current opening.
     func post(_ bytes: UnsafeRawBufferPointer, from sender: UInt32, opening: UInt64, now: UInt64) -> Outcome {
         let copy = Array(bytes)
         let (outcome, mustWake): (Outcome, Bool) = state.withLock { state in
@@ -79,7 +80,8 @@ final class PeerInbox: Sendable {
         return outcome
     }
 
-    /// Takes the parcels that are due, lane by lane in order; `next` is when the next of the others is due.
+    /// Removes and returns the parcels that are due, lane by lane. `next` is the earliest arrival time of the remaining
+    /// parcels.
     func dequeue(now: UInt64) -> (parcels: [Parcel], next: UInt64?) {
         state.withLock { state in
             guard state.isWakeDue || state.lanes.contains(where: { !$0.parcels.isEmpty }) else { return ([], nil) }
@@ -104,7 +106,7 @@ final class PeerInbox: Sendable {
     /// both were told.
     static func open(_ one: (UInt32, PeerInbox), _ other: (UInt32, PeerInbox), opening: UInt64, delay: UInt64) {
         change(one, other) { lane, peer in
-            // Appended: the lane may still hold the `reset` of the previous opening.
+            // Append instead of replacing, because the lane may still hold the `reset` parcel of the previous opening.
             lane.parcels.append(Parcel(from: peer, content: .opened(opening), due: 0))
             lane.opening = opening
             lane.delay = delay
@@ -159,7 +161,7 @@ final class PeerInbox: Sendable {
 }
 
 extension PeerInbox.State {
-    /// Whether the loop must be woken for a new parcel.
+    /// Returns whether the caller must wake the event loop, and records that a wake-up is pending.
     fileprivate mutating func takeWake() -> Bool {
         defer { isWakeDue = true }
         return !isWakeDue

@@ -25,7 +25,7 @@ final class PendingAsks: Sendable {
         }
     }
 
-    /// Answers all of them with nil.
+    /// Answers all pending requests with nil.
     func giveUp() {
         let pending = state.withLock { state in
             defer { state.pending = [:] }

@@ -2,9 +2,9 @@ internal import NIOCore
 internal import WarrenAMQPServer
 internal import WarrenPOSIX
 
-/// A port that stays reserved for this process while no node listens on it: a bound socket that refuses connections.
-/// The process opens and closes listening sockets beside it (`SO_REUSEADDR` allows that), so a node that is down keeps
-/// its port.
+/// Keeps a port reserved for this process, so that a node that is down does not lose its port. The reservation is a
+/// socket that is bound but does not listen, so it refuses connections. `SO_REUSEADDR` lets the process open and close
+/// listening sockets on the same port.
 package final class ReservedPort: Sendable {
     /// The address as text.
     package let host: String
@@ -29,18 +29,18 @@ package final class ReservedPort: Sendable {
         #else
             let kind = SOCK_STREAM
         #endif
-        let made = address.withSockAddr { sockaddr, _ in makeSocket(Int32(sockaddr.pointee.sa_family), kind) }
-        guard made >= 0 else { throw failed(errno) }
+        let descriptor = address.withSockAddr { sockaddr, _ in makeSocket(Int32(sockaddr.pointee.sa_family), kind) }
+        guard descriptor >= 0 else { throw failed(errno) }
         var yes: Int32 = 1
-        _ = fcntl(made, F_SETFD, FD_CLOEXEC)
-        setsockopt(made, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<Int32>.size))
-        let bound = address.withSockAddr { bind(made, $0, socklen_t($1)) }
-        guard bound == 0, let number = Self.port(of: made) else {
+        _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
+        setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<Int32>.size))
+        let bindResult = address.withSockAddr { bind(descriptor, $0, socklen_t($1)) }
+        guard bindResult == 0, let number = Self.port(of: descriptor) else {
             let code = errno
-            closeSocket(made)
+            closeSocket(descriptor)
             throw failed(code)
         }
-        socket = made
+        socket = descriptor
         self.host = address.ipAddress ?? host
         self.port = number
     }

@@ -21,8 +21,9 @@ extension RunningCluster: FaultInjecting {
 
     /// Injects a fault into a node or a link, or heals it; returns when that is done.
     ///
-    /// A dead node can be isolated, and its links can be cut: this takes effect when it starts. `restart` returns when
-    /// the node has read its directory; `nodeServing` on the timeline says when clients can connect.
+    /// A dead node can be isolated, and its links can be cut; this takes effect when the node starts. A `restart`
+    /// returns once the node has read its directory. Clients can connect only later, when the timeline shows
+    /// `nodeServing`.
     package func inject(_ fault: Fault) async throws(EndpointError) {
         await changeLock.enter()
         defer { changeLock.leave() }

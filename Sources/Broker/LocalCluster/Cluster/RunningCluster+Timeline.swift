@@ -5,7 +5,8 @@ package import WarrenManagementModel
 
 /// The timeline of events, and the confirms of watched queues.
 extension RunningCluster: TimelineRecording {
-    /// Adds the counts of this program's clients to the timeline; each reading calls `counts`.
+    /// Adds the totals of Warren's own publishers and consumers to the timeline. `counts` is called each time the
+    /// timeline is read.
     package func countClients(_ counts: @escaping @Sendable () -> ClusterTimeline.Clients) {
         clients.withLock { $0 = counts }
     }
@@ -34,7 +35,8 @@ extension RunningCluster: TimelineRecording {
             from: Instant(nanoseconds: now.nanoseconds - min(span, now.nanoseconds)))
         var readings: [TimelineReading] = []
         for node in nodes { readings.append(await node.reading(from: start, to: now)) }
-        // Read after the nodes: a queue that is added meanwhile has no entry yet, or one later than `now`.
+        // Read the watch times only after asking the nodes. A queue that was added in the meantime then has either no
+        // time yet, or a time later than `now`.
         let watchedSince = watchedSince.withLock { $0 }
         var queues: [ClusterTimeline.Queue] = []
         let watched = readings.first?.confirms.map(\.queue) ?? []
@@ -47,8 +49,8 @@ extension RunningCluster: TimelineRecording {
             // Leave out the time before the queue was watched: zeros would say that nothing was confirmed.
             let first = max(start, TimelineReading.start(from: watchedSince[id] ?? now))
             queue.start = first.milliseconds
-            let unknown = Int(first.milliseconds(since: start)) / ClusterTimeline.bucketMilliseconds
-            queue.confirms = Array(queue.confirms.dropFirst(unknown))
+            let unwatchedBuckets = Int(first.milliseconds(since: start)) / ClusterTimeline.bucketMilliseconds
+            queue.confirms = Array(queue.confirms.dropFirst(unwatchedBuckets))
             queues.append(queue)
         }
         return ClusterTimeline(
@@ -86,8 +88,8 @@ extension RunningCluster: TimelineRecording {
         let running = nodes.filter { $0.state.phase == .running }
         return ids.enumerated().map { index, id in
             let views = views.compactMap { view in view.queues[index].map { (node: view.node, queue: $0) } }
-            // The leader is the first to know that it leads; a node without a replica of a quorum queue never knows the
-            // leader.
+            // Prefer the leader's own view, because it is the first to know that it leads. Next prefer any node that
+            // knows a leader, because a node without a replica of a quorum queue never does.
             let best =
                 views.first { $0.node == $0.queue.leader } ?? views.first { $0.queue.leader != nil } ?? views.first
             var queue = best?.queue ?? ClusterTimeline.Queue(vhost: id.vhost, name: id.name, type: .classic)
@@ -110,7 +112,8 @@ extension RunningCluster: TimelineRecording {
         for (index, seen) in all.enumerated() {
             let event = seen.event
             if event.kind == .leaderLost {
-                // Skip the report of a disconnected node if the leader still leads and no election followed.
+                // A node that is cut off reports that it lost the leader. Ignore this if that leader is still in charge
+                // and no election followed.
                 let leader =
                     event.queue == nil
                     ? metadataLeader
@@ -120,19 +123,19 @@ extension RunningCluster: TimelineRecording {
                 }
                 if leader == event.node, !isElected { continue }
             }
-            let same = merged.lastIndex { earlier, _ in
+            let sameLossIndex = merged.lastIndex { earlier, _ in
                 guard event.kind == .leaderLost, earlier.kind == .leaderLost else { return false }
                 let isSameLeader =
                     earlier.hasSameQueue(as: event) && earlier.node == event.node && earlier.term == event.term
                 return isSameLeader && event.at - earlier.at < sameLossMilliseconds
             }
-            if let same {
-                merged[same].waiting += seen.waitingPublishes
+            if let sameLossIndex {
+                merged[sameLossIndex].waiting += seen.waitingPublishes
             } else {
                 merged.append((event, seen.waitingPublishes))
             }
         }
-        let whole =
+        let allEvents =
             own + consequences(of: own, for: queues)
             + merged.map { event, waiting in
                 guard waiting > 0 else { return event }
@@ -140,10 +143,10 @@ extension RunningCluster: TimelineRecording {
                 event.text = waiting == 1 ? "1 publish waits" : "\(waiting) publishes wait"
                 return event
             }
-        return whole.sorted { ($0.at, $0.node) < ($1.at, $1.node) }
+        return allEvents.sorted { ($0.at, $0.node) < ($1.at, $1.node) }
     }
 
-    /// Derives the events of unreplicated classic queues, which are unavailable while their home node is down.
+    /// Derives `available` and `unavailable` events for unreplicated classic queues from the events of their home node.
     private static func consequences(
         of events: [ClusterTimeline.Event], for queues: [ClusterTimeline.Queue]
     ) -> [ClusterTimeline.Event] {

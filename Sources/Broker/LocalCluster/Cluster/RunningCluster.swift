@@ -193,8 +193,8 @@ package final class RunningCluster: Sendable {
     /// What recovery found in the directories, at the start of the cluster and at each later start of a node.
     package var recovered: [RecoverySummary] { summaries.withLock { $0 } }
 
-    /// Starts and ends of nodes since the cluster started: the node's index from 0, and whether it is alive. A paused
-    /// node is alive. For one reader only. The stream ends with the cluster.
+    /// A stream with an element for each start or end of a node: the node's zero-based index, and whether it is alive.
+    /// A paused node counts as alive. Only one task may read the stream, which finishes when the cluster stops.
     package func changesOfNodes() -> AsyncStream<(node: Int, isAlive: Bool)> { nodeChanges }
 
     /// The management endpoint of a node, numbered from 1; it answers while that node runs.
@@ -203,7 +203,7 @@ package final class RunningCluster: Sendable {
         return EmbeddedEndpoint(loop: node, address: node.name, cluster: self)
     }
 
-    /// A management endpoint that asks any node that serves, or else one that runs.
+    /// A management endpoint that sends each request to a serving node, or to any running node if none is serving.
     package var endpoint: EmbeddedEndpoint {
         EmbeddedEndpoint(loop: AnyNodeLoop(nodes: nodes), address: "warren", cluster: self)
     }
@@ -240,8 +240,8 @@ package final class RunningCluster: Sendable {
         try await node.stop()
     }
 
-    /// Ends a node as if its process had died, or its machine had lost power. Returns the error if the power loss could
-    /// not be carried out on its files.
+    /// Ends a node as if its process had died, or its machine had lost power. Returns an error if simulating the power
+    /// loss on the node's files failed.
     @discardableResult
     func end(_ node: LocalNode, losesPower: Bool) async -> StorageError? {
         let files = await node.crash()
@@ -266,7 +266,8 @@ package final class RunningCluster: Sendable {
     private static let maxTornBytes = 8192
 }
 
-/// The loop of a node that can answer: one that serves, or else one that has served, or else one that runs.
+/// Forwards work to the node that is best able to answer. That is a serving node, or else a running node that has
+/// served before, or else any running node.
 struct AnyNodeLoop: NodeLoop {
     let nodes: [LocalNode]
 

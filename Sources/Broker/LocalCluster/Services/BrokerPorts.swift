@@ -1,7 +1,7 @@
 import WarrenAMQPServer
 import WarrenServerTLS
 
-/// The first node's ports: nil for none, 0 for any free one. Each further node has the next numbers.
+/// The first node's ports: nil for no port, and 0 for any free port. Each further node adds 1 to these numbers.
 package struct BrokerPorts: Sendable {
     package var amqp: Int?
     package var http: Int?
@@ -25,9 +25,11 @@ package struct BrokerPorts: Sendable {
         return AMQPSPort(amqps, tls: tls)
     }
 
-    /// Gives each plain port a port with TLS, unless one is chosen, and drops the plain ports if `isOnly`.
+    /// Adds a TLS port for each plain port, unless a TLS port is already set. Removes the plain ports if `isOnly` is
+    /// true.
     package mutating func addTLS(nodes: Int, isOnly: Bool) {
-        // RabbitMQ's TLS ports are just below its plain ones, so those of a cluster must begin lower.
+        // RabbitMQ's TLS ports are one below its plain ports. Each node of a cluster counts up from the first port, so
+        // the TLS ports must begin lower to avoid overlapping the plain ports.
         let distance = isOnly ? 1 : nodes
         amqps = amqps ?? amqp.map { $0 == 0 ? 0 : Self.defaultAMQP - distance }
         https = https ?? http.map { $0 == 0 ? 0 : Self.defaultHTTP - distance }

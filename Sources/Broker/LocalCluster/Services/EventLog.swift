@@ -9,8 +9,8 @@ import WarrenPOSIX
 /// The log of the brokers' events, one line each. The first of several equal events is written at once, the others are
 /// counted and reported later.
 ///
-/// Unknown clients can cause most of these events. So at most a hundred different ones are written in ten seconds, and
-/// a slow reader of the log cannot block a broker.
+/// Any client can cause most of these events, so at most a hundred different events are written in ten seconds. Lines
+/// are written on a separate queue, so a slow reader of the log cannot block a broker.
 package final class EventLog: Sendable {
     /// How long equal events are counted before they are written again.
     private static let summaryInterval = DispatchTimeInterval.seconds(10)
@@ -60,28 +60,28 @@ package final class EventLog: Sendable {
         return FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
     }
 
-    /// A file with more bytes than this is emptied first.
+    /// A log file that is larger than this is emptied when it is opened.
     private static let maxFileBytes = 4 << 20
 
     /// Records an event of a broker.
     package func note(_ event: BrokerEvent, of node: String) {
         guard logger.logLevel <= event.level.level else { return }
         let seen = Seen(event: event, node: node)
-        let (isFirst, isNew) = counts.withLock { counts in
-            let isFirst = counts.repeats.isEmpty && counts.others == 0
+        let (startsInterval, isNew) = counts.withLock { counts in
+            let startsInterval = counts.repeats.isEmpty && counts.others == 0
             if let count = counts.repeats[seen] {
                 counts.repeats[seen] = count + 1
-                return (isFirst, false)
+                return (startsInterval, false)
             }
             guard counts.repeats.count < Self.maxLines else {
                 counts.others += 1
-                return (isFirst, false)
+                return (startsInterval, false)
             }
             counts.repeats[seen] = 0
-            return (isFirst, true)
+            return (startsInterval, true)
         }
         if isNew { queue.async { self.write(seen) } }
-        if isFirst { queue.asyncAfter(deadline: .now() + Self.summaryInterval) { self.writeCounts() } }
+        if startsInterval { queue.asyncAfter(deadline: .now() + Self.summaryInterval) { self.writeCounts() } }
     }
 
     /// Writes a line regardless of the limit on events. Use this only for lines that no client can cause.

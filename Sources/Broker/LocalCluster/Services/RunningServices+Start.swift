@@ -41,8 +41,8 @@ extension RunningServices {
         }
     }
 
-    /// Opens a metrics port for each node, from `port` on. The port of a node that is down stays open and answers 503,
-    /// which Prometheus counts as down.
+    /// Opens a metrics port for each node, counting up from `port`. The port of a node that is down stays open and
+    /// answers 503, which Prometheus counts as down.
     /// - Throws: `ManagementListenError` if a port cannot be opened. The broker has stopped then.
     package func withMetrics(
         host: String, port: Int?, isEncrypted: Bool, settings: ManagementSettings

@@ -95,7 +95,7 @@ package struct RunningServices: Sendable {
 
     /// A message about what was recovered from the data directories; nil if there is nothing to report.
     package var recoveryReport: String? {
-        // Every node of a cluster knows all queues, and has messages of its own.
+        // In a cluster, add up what the individual nodes have recovered.
         let found = RecoverySummary.sum(recovered)
         var parts: [String] = []
         if found.messages > 0 || found.queues > 0 {
@@ -114,14 +114,15 @@ package struct RunningServices: Sendable {
         return parts.isEmpty ? nil : parts.joined(separator: "; ")
     }
 
-    /// Waits until the disk of a single node fails: the node is useless then. Returns nil if the node ends without a
-    /// failure. Returns nil at once for a cluster, where only the node with the failed disk ends.
+    /// Waits until the disk of a single-node broker fails, which makes the broker unusable. Returns nil if the broker
+    /// stops without a failure. For a cluster it returns nil at once, because a failed disk ends only one node.
     package func storageFailure() async -> StorageError? {
         guard case .alone(let broker, _) = brokers else { return nil }
         return await broker.storageFailure()
     }
 
-    /// Adds the counts of this program's clients to the timeline of a cluster; a single node has no timeline.
+    /// Adds the totals of Warren's own publishers and consumers to the timeline of a cluster. A single node has no
+    /// timeline.
     package func countClients(_ counts: @escaping @Sendable () -> ClusterTimeline.Clients) {
         guard case .cluster(let cluster, _) = brokers else { return }
         cluster.countClients(counts)

@@ -54,7 +54,7 @@ extension ManagementAPI {
 /// Which metrics of a node are asked for.
 private struct Scrape {
     var isSummed = false
-    /// Nil for all families, and for the metrics that are in none.
+    /// The requested metric families. Nil means all families, plus the metrics that belong to no family.
     var families: [String]?
     /// The virtual hosts of the queues; nil for all.
     var vhosts: Set<ExactName>?
@@ -66,7 +66,7 @@ private struct Scrape {
 
     private func wants(_ all: [All.Family<some Any>]) -> Bool { !chosen(all).isEmpty }
 
-    /// The metrics of the families that are asked for; one that is in two families only once.
+    /// The metrics of the requested families. A metric that belongs to two families is returned only once.
     private func chosen<Subject>(_ all: [All.Family<Subject>]) -> [Metric<Subject>] {
         var names: Set<String> = []
         return all.filter { families?.contains($0.name) ?? true }.flatMap(\.metrics).filter {
@@ -96,7 +96,8 @@ private struct Scrape {
         // RabbitMQ's label for a connection is "channel" too.
         add(All.ofConnections, figures.connections) { ["channel": $0.name] }
         add(All.ofChannels, figures.channels) { ["channel": $0.name] }
-        // A sum over the open channels would fall when one closes, and Prometheus would take that for a restart.
+        // For sums, use the node's lifetime totals. A sum over the open channels would fall when one closes, and
+        // Prometheus would take that for a restart.
         let counts =
             isSummed
             ? [("", figures.overview.messageStats)]

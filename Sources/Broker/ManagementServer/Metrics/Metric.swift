@@ -1,6 +1,6 @@
 /// One metric of nodes, queues, channels or other subjects.
 struct Metric<Subject>: Sendable {
-    /// Without its prefix, such as "rabbitmq_".
+    /// The metric's name without a prefix such as "rabbitmq_".
     let name: String
     let help: String
     /// The metric's value for a subject; nil if it is not known.

@@ -1,7 +1,7 @@
 internal import WarrenManagementModel
 
-/// The metrics of RabbitMQ's Prometheus plugin for which Warren has a figure, by the families that
-/// `/metrics/detailed?family=…` takes (https://www.rabbitmq.com/docs/prometheus#detailed-endpoint).
+/// The metrics of RabbitMQ's Prometheus plugin that Warren can provide, grouped into the families that
+/// `/metrics/detailed?family=…` accepts (https://www.rabbitmq.com/docs/prometheus#detailed-endpoint).
 enum MetricFamilies {
     typealias Family<Subject> = (name: String, metrics: [Metric<Subject>])
 
@@ -47,7 +47,7 @@ enum MetricFamilies {
         ),
     ]
 
-    /// In no family: `/metrics/detailed` does not have them.
+    /// Node totals that belong to no family, so `/metrics/detailed` omits them.
     static let totals: [Metric<NodeFigures>] = [
         Metric("alarms_memory_used_watermark", "1 while memory is short") { $0.node.memAlarm == true ? 1 : 0 },
         Metric("alarms_free_disk_space_watermark", "1 while the disk is full") {
@@ -110,7 +110,7 @@ enum MetricFamilies {
 
     private static let queueConsumers = Metric<NodeFigures.Queue>("queue_consumers", "Consumers") { $0.consumers }
 
-    /// Their labels are `queue_vhost` and `queue`.
+    /// Metrics of publishes into a queue. They are separate from `ofQueues` because their vhost label is `queue_vhost`.
     static let ofPublishing: [Family<NodeFigures.Queue>] = [
         (
             "channel_queue_exchange_metrics",
@@ -127,7 +127,7 @@ enum MetricFamilies {
                 Metric("raft_log_last_applied_index", "Last entry that is applied") { $0.status.lastApplied },
                 Metric("raft_log_commit_index", "Last entry that is committed") { $0.status.commitIndex },
                 Metric("raft_log_last_written_index", "Last entry on the disk") { $0.status.lastWritten },
-                // The names of RabbitMQ 4.3, which its dashboards read.
+                // The same values under the names of RabbitMQ 4.3, which that version's dashboards read.
                 Metric("raft_term", "Raft term") { $0.status.term },
                 Metric("raft_snapshot_index", "Last entry in the snapshot") { $0.status.snapshotIndex },
                 Metric("raft_last_applied", "Last entry that is applied") { $0.status.lastApplied },
@@ -174,7 +174,7 @@ enum MetricFamilies {
         )
     }
 
-    /// A message count with its two names.
+    /// A message counter, with its name as a per-channel metric and its name as a global metric.
     private struct Count: Sendable {
         let channel: String
         let global: String

@@ -4,9 +4,9 @@
 /// not come back: the owner removes it and adds a new member, with an incarnation that was never used before in this
 /// group. The new member catches up as a learner (thesis §4.2.1) before it votes.
 public struct MemberID: Hashable, Comparable, Sendable {
-    /// The node's number, given by the owner.
+    /// The node's number, assigned by the code that owns the Raft group.
     public let node: UInt32
-    /// Never used twice for the same node in the same group.
+    /// Distinguishes successive members on the same node. A value is never reused for that node within a group.
     public let incarnation: UInt64
 
     /// Creates the ID of a member on a node. The first member there has incarnation 0.
@@ -15,13 +15,13 @@ public struct MemberID: Hashable, Comparable, Sendable {
         self.incarnation = incarnation
     }
 
-    /// By node, then by incarnation.
+    /// Orders IDs by node, then by incarnation.
     public static func < (left: MemberID, right: MemberID) -> Bool {
         (left.node, left.incarnation) < (right.node, right.incarnation)
     }
 }
 
 extension MemberID: CustomStringConvertible {
-    /// The node, and the incarnation where it is not the first.
+    /// The node's number, followed by the incarnation unless that is 0.
     public var description: String { incarnation == 0 ? "\(node)" : "\(node)#\(incarnation)" }
 }

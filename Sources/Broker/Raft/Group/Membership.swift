@@ -10,7 +10,8 @@ public struct Membership: Hashable, Sendable {
     /// The members that only receive the log.
     public private(set) var learners: [MemberID]
 
-    /// No members: a member that joins later starts with this, until a leader sends it the membership.
+    /// The empty membership. A member that joins an existing group starts with it, until a leader sends the real
+    /// membership.
     public static let none = Membership(voters: [])
 
     /// Makes a membership. Traps if a member is named twice, or if there are too many.
@@ -36,13 +37,13 @@ public struct Membership: Hashable, Sendable {
     /// The smallest number of voters that is more than half of them.
     public var majority: Int { voters.count / 2 + 1 }
 
-    /// Whether the member is in it, as voter or as learner.
+    /// Whether the member belongs to the group, as a voter or as a learner.
     public func contains(_ member: MemberID) -> Bool { voters.contains(member) || learners.contains(member) }
 
     /// Whether the member votes.
     public func isVoter(_ member: MemberID) -> Bool { voters.contains(member) }
 
-    /// The membership after one change; nil when the change makes no sense here.
+    /// The membership after one change; nil if the change is not valid for this membership.
     ///
     /// A change touches one voter at most, so that every majority before it and every majority after it share a member
     /// (thesis §4.1).

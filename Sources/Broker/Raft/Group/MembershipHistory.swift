@@ -1,12 +1,12 @@
-/// The memberships in the log. The latest is in force as soon as it is there, committed or not (thesis §4.1); when it
-/// is truncated, the one before is in force again.
+/// The memberships recorded in the log. The latest takes effect as soon as it is appended, even before it is committed
+/// (thesis §4.1). If its entry is truncated, the previous membership takes effect again.
 struct MembershipHistory: Sendable {
     private struct Item: Sendable {
         let index: UInt64
         let membership: Membership
     }
 
-    /// By ascending index, and never empty.
+    /// The memberships in ascending order of log index. Never empty.
     private var items: [Item]
 
     init(_ membership: Membership, at index: UInt64) { items = [Item(index: index, membership: membership)] }

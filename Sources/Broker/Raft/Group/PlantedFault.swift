@@ -7,11 +7,12 @@
         case forgetVote
         /// A follower drops all entries after those of an append, even committed ones.
         case truncateCommitted
-        /// Entries of earlier terms are committed by counting, so that a term need not start with one (Raft figure 8).
+        /// A leader commits entries of earlier terms by counting their replicas, and appends no entry at the start of
+        /// its own term (Raft figure 8).
         case countOldTerms
-        /// A leader counts its own copy before its disk has it.
+        /// A leader counts its own copy of an entry towards the majority before that copy is on disk.
         case countSelfUnsynced
-        /// At a start, a stored log that contradicts the snapshot stays on the disk.
+        /// At startup, a stored log that contradicts the snapshot is left on disk.
         case keepReplacedLog
     }
 #endif

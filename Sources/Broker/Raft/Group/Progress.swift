@@ -6,42 +6,44 @@ struct Progress: Sendable {
         case probe
         /// Appends follow each other without waiting for replies (thesis §10.2.1).
         case replicate
-        /// The entries it needs are gone: it gets a snapshot (Raft §7).
+        /// The entries that the member needs are no longer in the log, so the leader sends a snapshot (Raft §7).
         case snapshot
     }
 
     let member: MemberID
     var isVoter: Bool
-    /// Set for a removed member: it is kept until it knows of its removal, or until this time.
+    /// For a removed member, the time at which the leader stops tracking it, unless the member learns of its removal
+    /// sooner. Nil for other members.
     var leavesAt: UInt64?
     var isUp: Bool
     var state = State.probe
     /// The highest index that is known to be durable at the member.
     var match: UInt64 = 0
-    /// The member's `match` and the time since which it has not changed. It is set while the owner waits to drop
-    /// entries that the member needs.
+    /// The member's `match` and the time at which it last changed, used to detect a member that has stopped catching
+    /// up. Set only while the group's owner waits to drop entries that the member needs.
     var standstill: (match: UInt64, since: UInt64)?
     /// The next index to send.
     var next: UInt64
     /// The commit index that the member knows, and the one last sent to it.
     var knownCommit: UInt64 = 0
     var sentCommit: UInt64 = 0
-    /// The round of reads that the member has answered, and the one last sent to it.
+    /// The latest round of leadership checks for reads that the member has answered, and the latest round sent to it.
     var knownRound: UInt64 = 0
     var sentRound: UInt64 = 0
     /// Whether the next probe has no entries, because it only asks what the member has.
     var isBareProbe = false
-    /// A probe is on its way.
+    /// Whether a probe is awaiting its reply. No further entries are sent until then.
     var isPaused = false
     var inflight = InflightWindow()
-    /// When to ask again; nil while no answer is awaited.
+    /// When to retry the unanswered message; nil while no answer is awaited.
     var retryAt: UInt64?
-    /// The snapshot that is being sent, even if there is a newer one, and the offset of its next piece.
+    /// The snapshot that is being sent, and the offset of its next piece. The transfer continues even if a newer
+    /// snapshot is taken.
     var snapshot: SnapshotMark?
     var snapshotOffset: UInt64 = 0
     /// The end of the snapshot's bytes that have been sent.
     var snapshotEnd: UInt64 = 0
-    /// The owner has been asked for the next piece, or it is on its way.
+    /// Whether the snapshot's next piece has been requested from the group's owner, or is on its way to the member.
     var isPieceAwaited = false
 
     init(member: MemberID, isVoter: Bool, isUp: Bool, next: UInt64) {
@@ -51,7 +53,7 @@ struct Progress: Sendable {
         self.next = next
     }
 
-    /// Searches again for the place where the logs agree.
+    /// Switches to probing, to find the last index at which the member's log matches the leader's.
     mutating func probe(from next: UInt64, isBare: Bool) {
         state = .probe
         self.next = next
@@ -62,7 +64,8 @@ struct Progress: Sendable {
         inflight.removeAll()
     }
 
-    /// Searches again from the last index known to be durable there, or goes on with the search if none is known.
+    /// Restarts probing after the last index known to be durable at the member, or from `next` if no such index is
+    /// known.
     mutating func reprobe() {
         knownCommit = 0
         sentCommit = 0

@@ -1,7 +1,7 @@
 /// A write that has not been reported as persisted.
 struct PendingWrite: Sendable {
     let ticket: UInt64
-    /// The first index that it writes; it replaces the stored log from there on.
+    /// The first log index of the write. The write replaces the stored log from that index on.
     let firstIndex: UInt64
     /// The last entry that this write makes durable. It is lowered if entries are truncated in the meantime.
     var lastIndex: UInt64
@@ -24,22 +24,22 @@ struct HeldMessage: Sendable {
 extension RaftGroup {
     /// Records that the write with this ticket and all earlier writes are durable.
     ///
-    /// The report concerns a write, not indices: entries truncated since then do not count as durable, even if other
-    /// entries have taken their indices.
+    /// Only the entries of those writes become durable. If they were truncated in the meantime, the new entries at the
+    /// same indices do not count as durable.
     public mutating func persisted(_ ticket: UInt64, now: UInt64, into output: inout RaftOutput) {
         precondition(ticket <= lastTicket, "group \(id) has handed out no write \(ticket)")
         guard ticket > durableTicket else { return }
         needsFlush = true
         durableTicket = ticket
-        let done = pendingWrites.firstIndex { $0.ticket > ticket } ?? pendingWrites.count
-        for write in pendingWrites[..<done] { durableIndex = max(durableIndex, write.lastIndex) }
-        pendingWrites.removeFirst(done)
+        let durableCount = pendingWrites.firstIndex { $0.ticket > ticket } ?? pendingWrites.count
+        for write in pendingWrites[..<durableCount] { durableIndex = max(durableIndex, write.lastIndex) }
+        pendingWrites.removeFirst(durableCount)
         release(now: now, into: &output)
         if role == .leader { advanceCommit(now: now) }
         if isReplyOwed { isReplyDue = true }
     }
 
-    /// Outputs all changes since the last write.
+    /// Adds a write to `output` with all changes to the log and the hard state since the last write.
     mutating func write(into output: inout RaftOutput) {
         guard hasUnwritten else { return }
         lastTicket += 1
@@ -79,7 +79,7 @@ extension RaftGroup {
         needsFlush = true
     }
 
-    /// Sends the promises that are durable now, and drops those of earlier terms.
+    /// Sends the held promises whose writes are now durable, and drops the promises of earlier terms.
     mutating func release(now: UInt64, into output: inout RaftOutput) {
         guard !held.isEmpty else { return }
         let due = held.filter { $0.ticket <= durableTicket }
@@ -128,8 +128,9 @@ extension RaftGroup {
 
     // MARK: Applying
 
-    /// Stops giving out committed entries, or resumes it. An owner that writes a snapshot in several steps needs this,
-    /// because the state machine must not change meanwhile. Clients that wait for a commit wait that long.
+    /// Pauses or resumes handing out committed entries to be applied. An owner that writes a snapshot in several steps
+    /// needs this, because the state machine must not change meanwhile. Clients that wait for a commit are delayed for
+    /// as long as the pause lasts.
     public mutating func setApplyingHeld(_ isHeld: Bool) {
         isApplyingHeld = isHeld
         if appliedIndex < commitIndex, !isHeld { needsFlush = true }

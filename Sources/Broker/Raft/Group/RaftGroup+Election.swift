@@ -8,8 +8,8 @@ extension RaftGroup {
 
     mutating func campaign(_ kind: Campaign, now: UInt64, into output: inout RaftOutput) {
         guard mayStand else { return retire(now: now, into: &output) }
-        // While a snapshot is being installed, the log is about to be replaced, and says nothing about what this member
-        // has. The election timer is set again afterwards.
+        // Do not stand for election while a snapshot is being installed, because the log is about to be replaced and
+        // does not show what this member has. The election timer is set again afterwards.
         guard incoming?.isComplete != true, term < RaftBounds.max - 1 else { return electionDeadline = nil }
         awaitElection(now: now)
         // A member that stands for election no longer trusts the leader it knew.
@@ -22,8 +22,8 @@ extension RaftGroup {
         }
         beginTerm(term + 1, vote: member, into: &output)
         role = .candidate
-        // Both the vote for itself and the log must be durable first. Otherwise the candidate could ask again in the
-        // same term after a crash, with a shorter log, and add up the votes for both.
+        // Request votes only once the candidate's own vote and its log are durable. Otherwise it could crash, stand
+        // again in the same term with a shorter log, and add up the votes from both attempts.
         hold(.candidacy(isTransfer: kind == .transfer))
     }
 
@@ -32,9 +32,9 @@ extension RaftGroup {
         electionWait = min(max(electionWait, 1) * 2, settings.maxElectionTimeout)
     }
 
-    /// Makes a removed leader repeat that it no longer leads, until there is a new leader. This is needed if it stepped
-    /// down before a majority was known to have learned of its removal: the others may be waiting for it, and it must
-    /// not stand for election.
+    /// Makes a removed leader keep announcing that it no longer leads, until there is a new leader. This is needed if
+    /// it stepped down before it knew that a majority had learned of its removal. The others may still be waiting for
+    /// it, and it must not stand for election itself.
     private mutating func retire(now: UInt64, into output: inout RaftOutput) {
         guard isRetiring else { return electionDeadline = nil }
         awaitElection(now: now)
@@ -45,7 +45,7 @@ extension RaftGroup {
         for voter in membership.voters where voter != member { send(.vote(request), to: voter, into: &output) }
     }
 
-    /// A candidate's hard state and log are durable: it may now ask for votes and count its own.
+    /// Requests votes and counts the candidate's own vote. Called once the candidate's hard state and log are durable.
     mutating func stand(isTransfer: Bool, now: UInt64, into output: inout RaftOutput) {
         sendVoteRequests(VoteRequest(isPreVote: false, isTransfer: isTransfer, last: log.last), into: &output)
         count(member, now: now, into: &output)
@@ -55,8 +55,8 @@ extension RaftGroup {
     mutating func answerVote(
         _ request: VoteRequest, from candidate: MemberID, now: UInt64, into output: inout RaftOutput
     ) {
-        let isFree = vote == nil && leader == nil && role != .leader && role != .candidate
-        let canVoteForCandidate = vote == candidate || isFree
+        let isVoteAvailable = vote == nil && leader == nil && role != .leader && role != .candidate
+        let canVoteForCandidate = vote == candidate || isVoteAvailable
         let isGranted = canVoteForCandidate && isUpToDate(request.last)
         guard isGranted else {
             if let peer = progressIndex(of: candidate) { nudge(peer, now: now) }
@@ -73,7 +73,8 @@ extension RaftGroup {
         hold(.vote(candidate))
     }
 
-    /// Answers whether a candidate would get this vote. The answer is not a promise, so several candidates may get it.
+    /// Answers a pre-vote request: whether this member would vote for the candidate. The answer is not binding, so
+    /// several candidates may be told yes.
     mutating func answerPreVote(
         _ request: VoteRequest, from candidate: MemberID, term candidateTerm: UInt64, now: UInt64,
         into output: inout RaftOutput
@@ -112,7 +113,7 @@ extension RaftGroup {
         }
     }
 
-    /// Whether a log is no older than this one (Raft §5.4.1).
+    /// Whether a log that ends at `last` is at least as up to date as this member's log (Raft §5.4.1).
     private func isUpToDate(_ last: LogPosition) -> Bool {
         (last.term, last.index) >= (log.last.term, log.last.index)
     }

@@ -12,7 +12,7 @@ extension RaftGroup {
             if append.entries.isEmpty { isReplyDue = true }
             return
         }
-        // Committed entries are in the log of every later leader (Raft §5.4.3).
+        // Committed entries are known to match, because they are in the log of every later leader (Raft §5.4.3).
         verifiedIndex = max(verifiedIndex, commitIndex)
         if append.previous.index >= log.base.index, !log.contains(append.previous) {
             // A correct leader never contradicts committed entries.
@@ -33,8 +33,8 @@ extension RaftGroup {
         if durableIndex < verifiedIndex { isReplyOwed = true }
     }
 
-    /// Adds the entries that the log lacks, in place of those that contradict them. Returns false if committed entries
-    /// would have to be removed, which no correct leader asks for.
+    /// Appends the entries that the log lacks, after removing any existing entries that conflict with them. Returns
+    /// false if committed entries would have to be removed, which no correct leader asks for.
     private mutating func accept(_ entries: [RaftEntry]) -> Bool {
         if let atBase = entries.first(where: { $0.index == log.base.index }), atBase.term != log.base.term {
             return false
@@ -50,15 +50,16 @@ extension RaftGroup {
         return true
     }
 
-    /// Tells the leader where the logs may agree. This is not a promise, so it need not wait for the disk.
+    /// Rejects an append, with a hint at where the two logs may match. A rejection promises nothing, so it need not
+    /// wait for the disk.
     private func refuse(_ append: Append, to sender: MemberID, into output: inout RaftOutput) {
         let hint = log.lastPosition(through: append.previous.index - 1, termAtMost: append.previous.term)
         let refusal = AppendRefusal(previousIndex: append.previous.index, hint: hint, round: leaderRound)
         send(.appendRefusal(refusal), to: sender, into: &output)
     }
 
-    /// Tells the leader up to where the log is durable, once the term is durable too: an answer in a term promises
-    /// never to go back to an earlier one.
+    /// Tells the leader how much of the log is durable. The reply waits until the current term is durable too, because
+    /// replying in a term is a promise never to return to an earlier term.
     mutating func replyToLeader(into output: inout RaftOutput) {
         guard isReplyDue, isHardStateDurable, role == .follower, let leader else { return }
         isReplyDue = false

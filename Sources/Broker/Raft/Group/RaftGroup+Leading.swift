@@ -12,7 +12,8 @@ extension RaftGroup {
         }
     }
 
-    /// Asks a member again, with an append that has no entries: the answer says what need not be sent again.
+    /// Retries after a member has not answered. The leader sends an append without entries, whose reply shows what must
+    /// be resent, or it resends the current piece of a snapshot.
     private mutating func retry(_ peer: Int) {
         needsFlush = true
         progress[peer].retryAt = nil
@@ -23,12 +24,13 @@ extension RaftGroup {
         }
     }
 
-    /// A leader steps down after an election time-out without a majority of members that are up. If they are up and
-    /// only slow to answer, it goes on: their disks would be slow for the next leader too.
+    /// Sets or clears the deadline for stepping down. A leader steps down once a majority of the voters has not been up
+    /// for an election timeout. If they are up but slow to answer, it keeps leading, because their disks would be just
+    /// as slow for the next leader.
     mutating func updateQuorumDeadline(now: UInt64) {
-        var count = isVoter ? 1 : 0
-        for peer in progress where peer.isVoter && peer.isUp { count += 1 }
-        if count >= membership.majority {
+        var upVoters = isVoter ? 1 : 0
+        for peer in progress where peer.isVoter && peer.isUp { upVoters += 1 }
+        if upVoters >= membership.majority {
             quorumDeadline = nil
         } else if quorumDeadline == nil {
             quorumDeadline = now + settings.electionTimeout
@@ -48,9 +50,9 @@ extension RaftGroup {
 
     // MARK: Reads
 
-    /// Asks for permission to read the state machine, as it is after all that was committed before the call (Raft §8,
-    /// thesis §6.4). The answer comes in `RaftOutput.reads` with the context, when a majority has confirmed that this
-    /// member still leads. All reads between two flushes share one round of messages.
+    /// Requests a linearizable read, which sees everything that was committed before this call (Raft §8, thesis §6.4).
+    /// The answer appears in `RaftOutput.reads` with the same `context`, once a majority has confirmed that this member
+    /// still leads. All reads between two flushes share one round of messages.
     /// - Throws: `notLeader` if this member is not the leader; `overloaded` if too many reads wait.
     public mutating func read(_ context: UInt64) throws(RaftRefusal) {
         guard role == .leader else { throw .notLeader(leader: leader) }
@@ -67,22 +69,22 @@ extension RaftGroup {
 
     private mutating func answerReads(into output: inout RaftOutput) {
         guard !reads.isEmpty else { return }
-        var done = 0
-        while done < reads.count, isConfirmed(reads[done]) {
-            output.reads.append(RaftRead(group: id, context: reads[done].context, index: reads[done].index))
-            done += 1
+        var answered = 0
+        while answered < reads.count, isConfirmed(reads[answered]) {
+            output.reads.append(RaftRead(group: id, context: reads[answered].context, index: reads[answered].index))
+            answered += 1
         }
-        reads.removeFirst(done)
+        reads.removeFirst(answered)
     }
 
     private func isConfirmed(_ read: PendingRead) -> Bool {
         guard commitIndex >= read.index else { return false }
-        var count = isVoter ? 1 : 0
-        for peer in progress where peer.isVoter && peer.knownRound >= read.round { count += 1 }
-        return count >= membership.majority
+        var confirmations = isVoter ? 1 : 0
+        for peer in progress where peer.isVoter && peer.knownRound >= read.round { confirmations += 1 }
+        return confirmations >= membership.majority
     }
 
-    /// Does what depends on committed entries.
+    /// Runs the steps that wait for entries to be committed: answering reads and completing the removal of members.
     mutating func afterApplying(now: UInt64, into output: inout RaftOutput) {
         defer { noteRemoval(into: &output) }
         if role == .leader {

@@ -1,10 +1,10 @@
-/// Changes of the members, one at a time (thesis §4.1–4.3), and of the leader (thesis §3.10).
+/// Membership changes, which happen one at a time (thesis §4.1–4.3), and leadership transfer (thesis §3.10).
 extension RaftGroup {
-    /// Begins a change of the members. It is in force from now on, and done when the notice `membership` says so.
+    /// Begins a membership change. The change takes effect at once, and the `membership` notice reports its commit.
     ///
-    /// A new member starts with nothing, as `StoredState(snapshot: .beginning(.none))`; it is added as a learner, and
-    /// promoted when it has caught up, so that it never holds up the others. A leader that removes itself goes on until
-    /// the removal is committed, and hands over to another.
+    /// A new member starts empty, as `StoredState(snapshot: .beginning(.none))`. It is added as a learner and promoted
+    /// once it has caught up, so that it never delays commits. A leader that removes itself keeps leading until the
+    /// removal is committed, and then hands over to another voter.
     /// - Throws: `notLeader`, `transferring`, `changePending` or `learnerBehind` if the change is not possible here and
     ///   now; `meaningless` if it never is.
     public mutating func changeMembership(
@@ -12,7 +12,8 @@ extension RaftGroup {
     ) throws(RaftRefusal) -> LogPosition {
         guard role == .leader else { throw .notLeader(leader: leader) }
         guard transfer == nil, membership.contains(member) else { throw .transferring }
-        // Two changes at a time, or a change on top of another leader's, could make majorities that do not overlap.
+        // A second change while this leader's or an earlier leader's change is uncommitted could create two majorities
+        // that do not overlap.
         guard memberships.latestIndex <= commitIndex, termStart <= commitIndex else { throw .changePending }
         guard let next = membership.applying(change) else { throw .meaningless }
         if case .promote(let learner) = change {
@@ -25,7 +26,7 @@ extension RaftGroup {
         return position
     }
 
-    /// Brings `progress` into line with the membership. A removed member stays in it until it knows of its removal.
+    /// Updates `progress` to match the membership. A removed member stays in `progress` until it learns of its removal.
     private mutating func refreshProgress(now: UInt64) {
         let membership = membership
         for peer in progress.indices {
@@ -58,8 +59,8 @@ extension RaftGroup {
             return !peer.isUp || peer.knownCommit >= removal || leavesAt <= now
         }
         guard !membership.contains(member) else { return }
-        // The members that know of this commit know that they need a leader. Once they are a majority, they can elect
-        // one, which tells the rest.
+        // This leader was removed. It keeps leading until a majority knows that the removal is committed, because that
+        // majority can then elect a new leader, which informs the remaining members.
         let informed = progress.reduce(0) { $0 + ($1.isVoter && $1.knownCommit >= removal ? 1 : 0) }
         guard informed >= membership.majority else { return }
         let successor = progress.filter { $0.isVoter && $0.isUp }.max { $0.match < $1.match }
@@ -70,8 +71,8 @@ extension RaftGroup {
         updateElectionTimer(now: now)
     }
 
-    /// Reports once that this member has been removed, as soon as the others no longer depend on it to learn of the
-    /// removal.
+    /// Emits the `removed` notice once, when this member has been removed and the other members no longer need it to
+    /// tell them about the removal.
     mutating func noteRemoval(into output: inout RaftOutput) {
         let isRemoved = isMemberApplied && !memberships.membership(at: appliedIndex).contains(member)
         guard isRemoved, role != .leader, !isRetiring else { return }
@@ -97,7 +98,7 @@ extension RaftGroup {
         needsFlush = true
     }
 
-    /// The chosen successor has not taken over.
+    /// Gives up the leadership transfer, if there is one, and notifies the owner.
     mutating func abortTransfer(into output: inout RaftOutput) {
         guard let target = transfer?.target else { return }
         transfer = nil
@@ -113,18 +114,18 @@ extension RaftGroup {
         send(.timeoutNow, to: transfer.target, into: &output)
     }
 
-    /// The leader asks this member to succeed it.
+    /// Handles `timeoutNow`, with which the leader asks this member to stand for election as its successor.
     mutating func takeOver(from sender: MemberID, now: UInt64, into output: inout RaftOutput) {
         guard role == .follower, leader == nil || leader == sender, isVoter else { return }
         campaign(.transfer, now: now, into: &output)
     }
 }
 
-/// A change of leaders under way.
+/// A leadership transfer in progress.
 struct Transfer: Sendable {
     let target: MemberID
-    /// When it is given up.
+    /// When the transfer is aborted if the target has not taken over.
     let deadline: UInt64
-    /// The successor has been told to begin.
+    /// Whether `timeoutNow` has been sent to the target.
     var isSent = false
 }

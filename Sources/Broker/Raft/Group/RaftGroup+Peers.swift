@@ -1,9 +1,10 @@
 /// Reactions to nodes that a `PeerMonitor` reports as up or down.
 extension RaftGroup {
-    /// A node has come up, or has come back under a new incarnation or over a new link (then `peerDown` came before).
+    /// Tells the group that a node is up. If the node has restarted or its link was replaced, `peerDown` is called
+    /// first.
     ///
-    /// Followers send their status to the members on that node, one message each; the owner may put the messages of
-    /// many groups into one frame. A leader asks these members instead what they have.
+    /// A follower sends its status to each voter on that node; the owner may put the messages of many groups into one
+    /// frame. A leader instead probes the members on that node to learn which entries they have.
     public mutating func peerUp(_ node: UInt32, now: UInt64, into output: inout RaftOutput) {
         guard node != member.node, !upNodes.contains(node) else { return }
         upNodes.append(node)
@@ -18,14 +19,14 @@ extension RaftGroup {
             return updateQuorumDeadline(now: now)
         }
         for peer in membership.voters where peer.node == node { sendStatus(to: peer, into: &output) }
-        // Elections may have failed because this node's vote was missing: go back to a short wait.
+        // Earlier elections may have failed only for lack of the returning node's vote, so reset the backoff.
         guard !hasLiveLeader, electionWait > settings.electionTimeout else { return }
         electionWait = settings.electionTimeout
         electionDeadline = nil
         updateElectionTimer(now: now)
     }
 
-    /// A node is down, or messages that were sent to it may be lost.
+    /// Tells the group that a node is down, or that messages sent to that node may have been lost.
     public mutating func peerDown(_ node: UInt32, now: UInt64, into output: inout RaftOutput) {
         upNodes.removeAll { $0 == node }
         if role == .leader {
@@ -45,8 +46,8 @@ extension RaftGroup {
     }
 
     func sendStatus(to peer: MemberID, into output: inout RaftOutput) {
-        let known = hasLiveLeader ? leader : nil
-        send(.status(GroupStatus(leader: known, last: log.last, commit: commitIndex)), to: peer, into: &output)
+        let liveLeader = hasLiveLeader ? leader : nil
+        send(.status(GroupStatus(leader: liveLeader, last: log.last, commit: commitIndex)), to: peer, into: &output)
     }
 
     /// Handles the status of a peer in the same term.
@@ -56,6 +57,7 @@ extension RaftGroup {
             let isInStep = status.leader == member && status.last == log.last && status.commit >= commitIndex
             if !isInStep || !isSettled(progress[peer]) { nudge(peer, now: now) }
         } else if peer == leader, status.leader != peer {
+            // The leader's own status says that it no longer leads.
             loseLeader(now: now, into: &output)
         }
     }

@@ -1,4 +1,4 @@
-/// A leader and its followers (Raft §5.3, §5.4.2; pipelining: thesis §10.2).
+/// Log replication from a leader to its followers (Raft §5.3, §5.4.2; pipelining: thesis §10.2).
 extension RaftGroup {
     /// Appends a command to the log of a leader, to be replicated at the next flush.
     ///
@@ -9,20 +9,20 @@ extension RaftGroup {
     public mutating func propose(_ payload: RaftPayload) throws(RaftRefusal) -> LogPosition {
         guard role == .leader else { throw .notLeader(leader: leader) }
         guard transfer == nil else { throw .transferring }
-        // The size of the entry does not count: otherwise smaller ones could keep a large one out for ever.
+        // The check ignores the size of the new entry, because otherwise small entries could starve a large one.
         guard uncommittedBytes < settings.maxUncommittedBytes else { throw .overloaded }
         return append(.command, payload)
     }
 
-    /// Gives out the work that the events since the last flush have left: a write, appends or a reply, entries to be
-    /// applied.
+    /// Adds to `output` the work that has accumulated since the last flush: a write, appends to followers or a reply to
+    /// the leader, and entries to be applied.
     ///
-    /// When `needsFlush` is still true afterwards, there was more than one flush may give out: call it again, after
-    /// other work.
+    /// One flush does a limited amount of work. If `needsFlush` is still true afterwards, call it again later.
     public mutating func flush(now: UInt64, into output: inout RaftOutput) {
         guard needsFlush else { return }
         needsFlush = false
-        // In this order: a promise that is due may begin a term, and what that writes goes out in the same batch.
+        // Release the messages that waited for the disk before writing. Releasing one may begin a new term, which must
+        // be part of this flush's write.
         release(now: now, into: &output)
         write(into: &output)
         if role == .leader {
@@ -36,7 +36,7 @@ extension RaftGroup {
 
     func progressIndex(of peer: MemberID) -> Int? { progress.firstIndex { $0.member == peer } }
 
-    /// Finds out what a peer has, because it asked or because it has just come back.
+    /// Probes a peer again at the next flush to learn which entries it has, because it appears to be out of date.
     mutating func nudge(_ peer: Int, now: UInt64) {
         guard progress[peer].isUp, progress[peer].state != .snapshot else { return }
         progress[peer].reprobe()
@@ -83,13 +83,15 @@ extension RaftGroup {
         window.count < settings.maxInflightAppends && window.bytes < settings.maxInflightBytes
     }
 
+    /// Sends an empty append to a voter that has not been sent the latest `round`, because reads wait for its reply.
     private mutating func sendIfRoundIsNew(_ peer: Int, now: UInt64, into output: inout RaftOutput) {
         guard progress[peer].isVoter, progress[peer].sentRound < round else { return }
-        var none: [RaftEntry] = []
-        sendAppend(peer, isBare: true, batch: &none, now: now, into: &output)
+        var unusedBatch: [RaftEntry] = []
+        sendAppend(peer, isBare: true, batch: &unusedBatch, now: now, into: &output)
     }
 
-    /// Sends the entries from `next` on, or none. Followers at the same index share one array.
+    /// Sends the peer its next entries, or an append without entries if `isBare`. `batch` caches the entries, so that
+    /// followers at the same index share one array.
     private mutating func sendAppend(
         _ peer: Int, isBare: Bool, batch: inout [RaftEntry], now: UInt64, into output: inout RaftOutput
     ) {
@@ -134,7 +136,7 @@ extension RaftGroup {
             if progress[peer].match >= log.base.index {
                 progress[peer].replicate(from: next)
             } else if let sent = progress[peer].snapshot, progress[peer].match >= sent.position.index {
-                // The log no longer has the entries after that snapshot.
+                // The peer has installed an older snapshot, but the log has since dropped the entries after it.
                 progress[peer].sendSnapshot(snapshot)
             }
         }
@@ -162,7 +164,8 @@ extension RaftGroup {
         progress[peer].retryAt = nil
     }
 
-    /// Whether a peer owes no answer: it has everything, and knows that it is committed.
+    /// Whether the leader expects no more replies from a peer: the peer has all entries, knows the commit index and, if
+    /// it is a voter, has confirmed the round that reads wait for.
     func isSettled(_ peer: Progress) -> Bool {
         let isUpToDate = peer.match == log.last.index && peer.knownCommit >= commitIndex
         guard isUpToDate, peer.state == .replicate else { return false }
@@ -172,7 +175,7 @@ extension RaftGroup {
     /// The latest round that a read waits for.
     private var awaitedRound: UInt64 { reads.last?.round ?? 0 }
 
-    /// A peer has answered.
+    /// Records a reply from a peer, and schedules a retry if more replies are expected.
     mutating func heard(_ peer: Int, round: UInt64, now: UInt64) {
         progress[peer].knownRound = max(progress[peer].knownRound, round)
         let isSettled = isSettled(progress[peer])
@@ -181,7 +184,7 @@ extension RaftGroup {
 
     // MARK: Committing
 
-    /// Commits the entries that a majority has durably, up to one of this term (Raft §5.3, §5.4.2).
+    /// Advances the commit index to the last entry of this term that is durable on a majority (Raft §5.3, §5.4.2).
     mutating func advanceCommit(now: UInt64) {
         let own = ownCountedIndex
         let isOwnCounted = isVoter
@@ -204,7 +207,7 @@ extension RaftGroup {
         needsFlush = true
     }
 
-    /// How far the leader's own copy counts for a majority: as far as its disk has it.
+    /// The highest index for which the leader counts itself towards a majority, which is the last one on its disk.
     private var ownCountedIndex: UInt64 {
         #if PLANTED_FAULTS
             if plantedFault == .countSelfUnsynced { return log.last.index }
@@ -221,6 +224,7 @@ extension RaftGroup {
         return log.term(at: index) == term
     }
 
+    /// Raises `best` to `index` if a majority has that entry. `own` is the highest index that counts for the leader.
     private func consider(_ index: UInt64, own: UInt64, best: inout UInt64) {
         guard index > best, mayCommitByCounting(index) else { return }
         var count = isVoter && own >= index ? 1 : 0

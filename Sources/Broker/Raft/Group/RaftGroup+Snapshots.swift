@@ -1,22 +1,22 @@
-/// A snapshot that is arriving.
+/// The state of a snapshot that a follower is receiving from its leader.
 struct IncomingSnapshot: Sendable {
     let mark: SnapshotMark
     let from: MemberID
     let term: UInt64
     var nextOffset: UInt64 = 0
-    /// All of it has been given to the owner, who is installing it.
+    /// Whether all pieces have been passed to the owner, which is now installing the snapshot.
     var isComplete = false
 }
 
-/// Snapshots (Raft §7). The owner keeps their bytes; the group says which piece is needed, and when.
+/// Snapshots (Raft §7). The owner stores their contents, and the group tells the owner which piece to read and when.
 extension RaftGroup {
     // MARK: Taking
 
-    /// The owner has made a durable snapshot of its state machine as it was after this index, and can give it to
-    /// followers that need it. The log drops the entries that the snapshot covers; see `dropCovered`.
+    /// Tells the group that the owner has a durable snapshot of its state machine up to this index, which can be sent
+    /// to followers. The log drops the entries that the snapshot covers; see `dropCovered`.
     ///
-    /// The snapshot is ignored if there is a newer one, or if this member has joined later and does not know the
-    /// membership yet; see `snapshot`.
+    /// The call is ignored if there is a newer snapshot, or if this member joined an existing group and does not know
+    /// the membership yet. The `snapshot` property shows whether the snapshot was accepted.
     ///
     /// After this the owner may drop earlier snapshots for which `isSnapshotNeeded` is false.
     public mutating func snapshotTaken(at index: UInt64, keeping trailing: UInt64 = 0, bytes: Int = .max) {
@@ -38,11 +38,11 @@ extension RaftGroup {
     /// are kept too, up to `RaftSettings.maxTransferEntries`: otherwise a follower that needs longer than the time
     /// between two snapshots could never catch up.
     ///
-    /// Each new snapshot does this. The owner may do it in between, to free the memory of what was kept for a follower.
+    /// `snapshotTaken` calls this method. The owner may also call it to free entries that were kept for a follower.
     public mutating func dropCovered(keeping trailing: UInt64 = 0, bytes: Int = .max) {
         let index = snapshot.position.index
-        // Entries that no write has given out yet stay: the stored log may have other entries at their indices, which
-        // the next write must replace.
+        // Keep the entries that have not been passed to the owner for writing yet. The stored log may have other
+        // entries at their indices, which the next write must replace.
         let droppable = min(index, (firstUnwritten ?? index + 1) - 1)
         var end = log.index(before: droppable, count: trailing, bytes: bytes)
         for peer in progress {
@@ -54,11 +54,11 @@ extension RaftGroup {
         log.drop(through: end)
     }
 
-    /// Whether a follower that can be reached needs entries that the newest snapshot covers. Without them it would need that
-    /// snapshot, from its beginning.
+    /// Whether a reachable follower still needs log entries that the newest snapshot covers. If these entries were
+    /// dropped, the follower would have to receive the whole snapshot.
     ///
-    /// The owner asks again and again while it waits for the memory. A follower may be slow to answer, but it no longer
-    /// counts once it has made no progress for `RaftSettings.maxStandstill` since the first call.
+    /// The owner polls this while it waits to drop those entries and free their memory. A slow follower still counts,
+    /// unless it has made no progress for `RaftSettings.maxStandstill`, measured from the first call at the earliest.
     public mutating func isFollowerCatchingUp(now: UInt64) -> Bool {
         var isCatchingUp = false
         for peer in progress.indices {
@@ -76,8 +76,8 @@ extension RaftGroup {
         return isCatchingUp
     }
 
-    /// Whether the owner must be able to give pieces of the snapshot at this index: it is the newest, or a follower has
-    /// not got all of it.
+    /// Whether the owner must keep the snapshot at this index, because it is the newest or is still being sent to a
+    /// follower.
     public func isSnapshotNeeded(at index: UInt64) -> Bool {
         snapshot.position.index == index || progress.contains { $0.snapshot?.position.index == index }
     }
@@ -95,8 +95,9 @@ extension RaftGroup {
                 offset: progress[peer].snapshotOffset))
     }
 
-    /// Answers a `SnapshotRead`, at once or later. An answer that is no longer needed is ignored. A read that takes
-    /// longer than a retry interval is asked for again; one answer is enough.
+    /// Supplies the piece that a `SnapshotRead` requested; a piece that is no longer needed is ignored. The owner may
+    /// call this at once or later. If it takes longer than a retry interval, the group repeats the request, but the
+    /// owner needs to answer only once.
     public mutating func supplySnapshot(
         _ request: SnapshotRead, payload: RaftPayload, isLast: Bool, now: UInt64, into output: inout RaftOutput
     ) {
@@ -118,8 +119,8 @@ extension RaftGroup {
         guard progress[peer].state == .snapshot, reply.index == progress[peer].snapshot?.position.index,
             reply.nextOffset <= progress[peer].snapshotEnd
         else { return }
-        // A follower that has the whole snapshot still installs it: the retries of the last piece show when it has
-        // finished.
+        // Do not advance if the follower made no progress, or has all pieces and is installing them. In the second case
+        // the last piece is retried until the reply shows that the installation has finished.
         guard reply.nextOffset != progress[peer].snapshotOffset, !reply.isComplete else { return }
         // The follower has nothing of this snapshot yet, so it gets the newest one.
         if reply.nextOffset == 0 { return progress[peer].sendSnapshot(snapshot) }
@@ -142,7 +143,7 @@ extension RaftGroup {
         if let current = incoming, current.isComplete {
             return reply(to: sender, chunk, nextOffset: current.nextOffset, isComplete: true, into: &output)
         }
-        // At offset 0 the leader begins again: it may not know what it has sent before.
+        // A piece at offset 0 always restarts the transfer, because the leader may have forgotten what it sent before.
         let isOther = incoming.map { $0.mark != chunk.mark || $0.from != sender || $0.term != term } ?? true
         if isOther || chunk.offset == 0 {
             guard chunk.offset == 0 else {
@@ -170,8 +171,8 @@ extension RaftGroup {
         send(.snapshotReply(reply), to: sender, into: &output)
     }
 
-    /// The owner has installed the snapshot whose last piece it was given: its state machine is what the snapshot says,
-    /// and that is durable.
+    /// Tells the group that the owner has received the last piece of a snapshot, has loaded the snapshot into its state
+    /// machine, and has made it durable.
     package mutating func snapshotInstalled(_ mark: SnapshotMark, now: UInt64, into output: inout RaftOutput) {
         guard let current = incoming, current.isComplete, current.mark == mark else {
             preconditionFailure("group \(id) waits for no snapshot at \(mark.position) to be installed")
@@ -183,7 +184,8 @@ extension RaftGroup {
             log.drop(through: index)
             memberships.drop(below: index)
             if let first = firstUnwritten, first <= index {
-                // The stored log may have other entries at the indices of those that were not written.
+                // Some of the dropped entries were never written, so the stored log may have stale entries at their
+                // indices and must be replaced.
                 firstUnwritten = index < log.last.index ? index + 1 : nil
                 isLogResetUnwritten = true
             }

@@ -1,6 +1,6 @@
 internal import WarrenBasics
 
-/// Messages and time.
+/// The entry points for messages from peers and for timers.
 extension RaftGroup {
     /// Handles a message from a peer. Ignores a message that is for another member, or that no correct member could
     /// have sent.
@@ -26,7 +26,7 @@ extension RaftGroup {
         }
     }
 
-    /// Acts on time that has passed. Harmless when it is called too often.
+    /// Handles the deadlines that have passed. Calling it too often is harmless.
     public mutating func tick(now: UInt64, into output: inout RaftOutput) {
         if role == .leader { return tickAsLeader(now: now, into: &output) }
         guard let deadline = electionDeadline, deadline <= now else { return }
@@ -34,8 +34,8 @@ extension RaftGroup {
         campaign(.preVote, now: now, into: &output)
     }
 
-    /// Stands for election now, if the member may: when an operator asks for it, or in a new group. It tries again
-    /// after `RaftSettings.failoverDelay`, because the other members may not know of the group yet.
+    /// Stands for election at once, if this member may. Use it at an operator's request, or in a new group. The member
+    /// retries after `RaftSettings.failoverDelay`, because the other members may not know of the group yet.
     public mutating func campaign(now: UInt64, into output: inout RaftOutput) {
         guard role != .leader else { return }
         needsFlush = true
@@ -50,7 +50,7 @@ extension RaftGroup {
             // Only a leader sends these messages.
             becomeFollower(term: message.term, now: now, into: &output)
         case .vote(let request):
-            // A member that has been removed must not unseat a leader that others hear from (thesis §4.2.3).
+            // Ignore the request while the leader is alive, so that a removed member cannot depose it (thesis §4.2.3).
             if !request.isTransfer, hasLiveLeader, message.from != leader { return false }
             becomeFollower(term: message.term, now: now, into: &output)
         case .appendReply, .appendRefusal, .voteReply, .status, .snapshotReply:
@@ -60,8 +60,8 @@ extension RaftGroup {
         return true
     }
 
-    /// Tells a peer that is in an earlier term where this member stands, so that a leader finds out that it is deposed
-    /// and a candidate that it is late. Stale replies are ignored.
+    /// Answers a message from an earlier term with the current term, so that a deposed leader or an outdated candidate
+    /// steps down. Replies from an earlier term are ignored.
     private mutating func answerStale(_ message: RaftMessage, now: UInt64, into output: inout RaftOutput) {
         switch message.body {
         case .append, .snapshotChunk, .status, .timeoutNow:
@@ -106,12 +106,12 @@ extension RaftGroup {
         isLeaderConfirmed = upNodes.contains(newLeader.node)
         electionWait = settings.electionTimeout
         isRetiring = false
-        // A message from a node that counts as down only restarts the election timer.
+        // If the leader's node is considered down, its message only postpones the election: restart the timer.
         if !isLeaderConfirmed { electionDeadline = nil }
         updateElectionTimer(now: now)
     }
 
-    /// The known leader has stopped leading.
+    /// Forgets a leader that has stopped leading, and starts the election timer.
     mutating func loseLeader(now: UInt64, into output: inout RaftOutput) {
         setLeader(nil, into: &output)
         updateElectionTimer(now: now)
@@ -121,7 +121,8 @@ extension RaftGroup {
         isLeaderConfirmed = false
         guard newLeader != leader else { return }
         leader = newLeader
-        // A transfer is kept until the next leader is known, even when this member no longer leads.
+        // A transfer stays pending after this member has stepped down, because only the next leader shows whether it
+        // succeeded.
         if let newLeader {
             if newLeader == transfer?.target { transfer = nil } else { abortTransfer(into: &output) }
         }
@@ -138,8 +139,8 @@ extension RaftGroup {
     /// it may be the only one that knows of the removal, and the others may need its vote (thesis §4.2.2).
     var mayStand: Bool {
         if isVoter { return true }
-        // After a restart the commit index is not known. With one change at a time, the committed membership is the
-        // last or the one before.
+        // Check the previous membership instead of the one at the commit index, which is unknown after a restart.
+        // Changes happen one at a time, so the committed membership is either the latest or the previous one.
         let isChangeUncommitted = memberships.latestIndex > commitIndex
         return isChangeUncommitted && memberships.membership(at: memberships.latestIndex - 1).isVoter(member)
     }

@@ -2,8 +2,8 @@ internal import WarrenBasics
 
 /// One member of one Raft group: a deterministic state machine without I/O, threads or clocks.
 ///
-/// Events go in as calls; what is to be done comes out in a `RaftOutput` that the owner uses again and again. The loop
-/// that an owner writes, once per batch of events and for any number of groups:
+/// The owner (the code that hosts the group) reports events by calling methods, and collects the resulting work in a
+/// reusable `RaftOutput`. It runs this loop once per batch of events, for any number of groups:
 ///
 /// ```swift
 /// for message in received { groups[message.group].step(message, now: now, into: &output) }
@@ -24,10 +24,18 @@ internal import WarrenBasics
 /// collected for the whole batch and comes out in `flush`: one write with one ticket, one append per follower, one
 /// reply to the leader.
 ///
+/// **Durability.** Persisting is asynchronous, and only messages that promise something wait for it. A vote, a
+/// candidate's own vote and its vote requests are held back until the hard state they rely on is durable. A reply to
+/// the leader acknowledges only durable entries. A leader counts its own copy of an entry only up to its own durable
+/// index (thesis §10.2.1).
 /// **Durability.** Persisting is asynchronous, and only promises wait for it. A vote, a candidate's own vote and its
 /// requests are held back until the hard state they rely on is durable. A reply to the leader names only durable
 /// entries. A leader counts its own copy of an entry only up to its own durable index (thesis §10.2.1).
 ///
+/// **Time.** There are no heartbeats per group. Instead, each pair of nodes exchanges heartbeats (`PeerMonitor`), and
+/// the owner calls `peerDown` and `peerUp` on each group. A follower has no timer while its leader's node is up. A
+/// leader has a timer only while it waits for a reply from a reachable member. So an idle group has no `nextDeadline`
+/// and sends nothing, and the group reacts to a crash as soon as the node's links close.
 /// **Time.** There are no heartbeats per group. Nodes exchange them in pairs (`PeerMonitor`), and a group hears
 /// `peerDown` and `peerUp`. A follower whose leader's node is up has no timer; a leader has one only while a member
 /// that is up owes it an answer. So an idle group has no `nextDeadline` and sends nothing, and the group reacts to a
@@ -36,6 +44,8 @@ internal import WarrenBasics
 /// **Peers.** Messages may be lost, delayed, duplicated and reordered, and may contain anything that decodes. A message
 /// that no correct member could have sent is ignored. A mistake of the *owner* traps, with a sentence that explains it.
 ///
+/// **Cost.** An idle group takes about 600 bytes plus its log, and has no timer. In a group of n members, an event
+/// costs O(n) and does not allocate. An append allocates its array of entries, which followers at the same index share.
 /// **Cost.** An idle group is some 600 bytes, its log, and no timer. An event of a group of n members costs O(n)
 /// without allocating; an append allocates its array of entries, which followers at the same index share.
 ///
@@ -56,7 +66,7 @@ public struct RaftGroup: Sendable {
 
     /// The group's number, given by the owner.
     public let id: UInt64
-    /// Which of its members this is.
+    /// The identity of this member within the group.
     public let member: MemberID
     /// Times and limits.
     public let settings: RaftSettings
@@ -71,7 +81,7 @@ public struct RaftGroup: Sendable {
     public internal(set) var leader: MemberID?
     /// The highest index known to be committed.
     public internal(set) var commitIndex: UInt64
-    /// The highest index given out to be applied.
+    /// The highest index that has been passed to the owner to be applied.
     public internal(set) var appliedIndex: UInt64
     /// The highest index that is durable here, as far as the owner has said.
     public internal(set) var durableIndex: UInt64
@@ -89,9 +99,9 @@ public struct RaftGroup: Sendable {
     #endif
 
     // Peers.
-    /// Sorted.
+    /// The other nodes that are up, in ascending order.
     var upNodes: [UInt32]
-    /// The leader has been heard from since its node came up.
+    /// Whether the leader's node is up and the leader has sent a message since that node came up.
     var isLeaderConfirmed = false
     var electionDeadline: UInt64?
     /// Shortest wait before the next election. It begins short when the leader is known to be down, and doubles with
@@ -106,20 +116,22 @@ public struct RaftGroup: Sendable {
     // Durability.
     var lastTicket: UInt64 = 0
     var durableTicket: UInt64 = 0
-    /// The write that holds the present hard state.
+    /// The ticket of the write that contains the current hard state.
     var hardStateTicket: UInt64 = 0
     var isHardStateUnwritten = false
-    /// The first entry that has not been given out to be persisted.
+    /// The index of the first entry that has not been passed to the owner to be persisted.
     var firstUnwritten: UInt64?
     /// A snapshot has replaced the log, and the next write must replace the stored log too.
     var isLogResetUnwritten = false
     var pendingWrites: [PendingWrite] = []
+    /// The messages that wait for a write to become durable.
     var held: [HeldMessage] = []
     var isApplyingHeld = false
 
     // As follower.
-    /// Up to here the log equals that of this term's leader.
+    /// The highest index up to which the log is known to match that of this term's leader.
     var verifiedIndex: UInt64
+    /// The highest `round` received from the leader, which replies send back.
     var leaderRound: UInt64 = 0
     /// Whether the leader gets a reply at the next flush.
     var isReplyDue = false
@@ -128,24 +140,29 @@ public struct RaftGroup: Sendable {
     var incoming: IncomingSnapshot?
 
     // As candidate.
+    /// The members that have granted their vote or pre-vote.
     var granted: [MemberID] = []
 
     // As leader.
-    /// Sorted by member.
+    /// The replication state of each peer, sorted by member.
     var progress: [Progress] = []
-    /// The entry that began the term.
+    /// The index of the first entry of this leader's term.
     var termStart: UInt64 = 0
     var uncommittedBytes = 0
-    /// The latest round of messages that confirms to reads that this member leads, and whether it is still to be sent.
+    /// The number of the latest round of appends with which this member confirms that it still leads, before it answers
+    /// reads.
     var round: UInt64 = 0
+    /// Whether the appends of `round` have yet to be sent.
     var isRoundUnsent = false
     var reads: [PendingRead] = []
-    /// Kept until the next leader is known, even when this member no longer leads.
+    /// The pending leadership transfer. It is kept until the next leader is known, even after this member steps down.
     var transfer: Transfer?
+    /// When the leader steps down because a majority is unreachable; nil while a majority is up.
     var quorumDeadline: UInt64?
+    /// When the followers must be told the new commit index; see `RaftSettings.commitNoticeDelay`.
     var noticeDeadline: UInt64?
 
-    /// Starts a member with what its disk has.
+    /// Starts a member from its persisted state.
     ///
     /// - Parameters:
     ///   - id: The group.
@@ -180,7 +197,7 @@ public struct RaftGroup: Sendable {
                 memberships.append(membership, at: entry.index)
             }
         }
-        // The snapshot may have become durable before the term in which it came.
+        // A snapshot may have been persisted before the hard state of its term, so the log's term may be higher.
         term = max(stored.hardState.term, log.last.term)
         vote = term == stored.hardState.term ? stored.hardState.vote : nil
         isMemberApplied = stored.snapshot.membership.contains(member)
@@ -189,25 +206,25 @@ public struct RaftGroup: Sendable {
         durableIndex = log.last.index
         verifiedIndex = base.index
         isHardStateUnwritten = term != stored.hardState.term
-        // The replaced entries must not stay beside what is written next: the next start would discard the new entries
-        // with them.
+        // If the snapshot has replaced the stored entries, the next write must delete them. Otherwise the next start
+        // would find them again and discard the new entries along with them.
         isLogResetUnwritten = isLogReplaced
         needsFlush = isHardStateUnwritten || isLogReplaced
-        // The only voter need not wait for another leader.
+        // A sole voter stands for election at once, because no other member can be the leader.
         if memberships.latest.voters == [member] { electionDeadline = now } else { updateElectionTimer(now: now) }
     }
 
     /// The members, as of the last entry of the log: a change is in force before it is committed (thesis §4.1).
     public var membership: Membership { memberships.latest }
-    /// The membership at an index of the log that is not below its base.
+    /// The membership that was in force at a log index, which must not be below `basePosition`.
     public func membership(at index: UInt64) -> Membership { memberships.membership(at: index) }
     /// The last entry of the log.
     public var lastPosition: LogPosition { log.last }
-    /// The entry before the first that the log still has.
+    /// The position just before the oldest entry that is still in the log.
     public var basePosition: LogPosition { log.base }
     /// Memory of the entries in the log, in bytes.
     public var logBytes: Int { log.byteCount }
-    /// Whether this member leads and has applied all that was committed before it did.
+    /// Whether this member leads and has applied all entries that were committed before its term.
     public var hasCaughtUpAsLeader: Bool { role == .leader && termStart <= appliedIndex }
     /// Whether this member votes.
     public var isVoter: Bool { memberships.latest.isVoter(member) }

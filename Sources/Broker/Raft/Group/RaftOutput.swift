@@ -15,7 +15,7 @@ public struct RaftOutput: Sendable {
     public var reads: [RaftRead] = []
     /// Pieces of snapshots that a leader needs; answered by `RaftGroup.supplySnapshot`.
     public var snapshotReads: [SnapshotRead] = []
-    /// Pieces of a snapshot that have arrived; when the last one is durable, `RaftGroup.snapshotInstalled` says so.
+    /// Snapshot pieces received from a leader. Once the last piece is durable, call `RaftGroup.snapshotInstalled`.
     public var snapshotPieces: [SnapshotPiece] = []
     /// Events that the owner may want to know or show.
     public var notices: [RaftNotice] = []
@@ -52,18 +52,17 @@ public struct RaftOutput: Sendable {
 
 /// Something to be persisted, as one unit: all of it or nothing survives.
 ///
-/// Writes of a group take effect in the order they are given. When one is durable, and with it all before it, the owner
-/// calls `RaftGroup.persisted` with its ticket; one call with the highest ticket of a sync is enough. A ticket names
-/// exactly one write. An index would not, not even with a term: after a truncation it could mean an entry that came
-/// later.
+/// The writes of a group take effect in order. When a write and all earlier ones are durable, the owner calls
+/// `RaftGroup.persisted` with its ticket; one call with the highest ticket of a sync is enough. Writes are identified
+/// by tickets instead of log positions, because after a truncation the same position can be written again.
 public struct RaftWrite: Sendable {
     /// The `RaftGroup.id` of the group that this belongs to.
     public let group: UInt64
-    /// Its number, from 1, in the life of this `RaftGroup`.
+    /// The sequence number of this write, which starts at 1 for each `RaftGroup` value.
     public let ticket: UInt64
     /// The new hard state, where it has changed.
     package let hardState: HardState?
-    /// The entries replace whatever the stored log has from here on.
+    /// The index of the first entry to write. Any stored entries from this index on are replaced.
     public let firstIndex: UInt64
     let range: Range<Int>
 }
@@ -126,8 +125,8 @@ public struct RaftNotice: Equatable, Sendable {
         case membership(Membership)
         /// This member has been removed, and the others do not need it any more: the owner may drop it.
         case removed
-        /// The chosen successor did not take over. Either it took too long, and this member goes on leading; or this
-        /// member had to stop leading before; or another member took over.
+        /// The target of a leadership transfer did not take over. The transfer timed out (this member then keeps
+        /// leading), or this member had to step down first, or another member was elected.
         case transferAborted(MemberID)
     }
 }

@@ -2,12 +2,12 @@
 public enum RaftRefusal: Error, Hashable, Sendable {
     /// This member does not lead; `leader` does, if it is known.
     case notLeader(leader: MemberID?)
-    /// Leadership is being handed over: ask again, there or here, when that is done.
+    /// Leadership is being transferred. Retry with whichever member leads afterwards.
     case transferring
-    /// Too many bytes wait to be committed, or too many reads to be answered: ask again when some are.
+    /// Too many bytes are uncommitted, or too many reads are pending. Retry when some have completed.
     case overloaded
-    /// The previous change of members is not committed, or no entry of the leader's term is (thesis §4.1; Ongaro's
-    /// correction of 2015): ask again when that is done.
+    /// The previous membership change is not committed yet, or the leader has not committed an entry in its own term
+    /// (thesis §4.1; Ongaro's correction of 2015). Retry after that commit.
     case changePending
     /// The learner has not caught up (thesis §4.2.1): ask again when it has.
     case learnerBehind

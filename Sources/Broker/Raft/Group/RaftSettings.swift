@@ -4,8 +4,8 @@ public struct RaftSettings: Sendable {
     /// Each wait for an election is a random time between once and twice this value. It must be many times longer than
     /// a message and a sync take (Raft §5.6).
     public var electionTimeout: UInt64 = 150_000_000
-    /// The longest that this time may become, as it doubles with each failed election: on a busy machine a sync alone
-    /// can take longer than `electionTimeout`.
+    /// The upper limit of the election timeout, which doubles with each failed election. It doubles because on a busy
+    /// machine a single disk sync can take longer than `electionTimeout`.
     public var maxElectionTimeout: UInt64 = 2_400_000_000
     /// How long a follower waits before an election when its leader's node is known to be down: a random time between
     /// once and twice this value. It can be much shorter than `electionTimeout`, because only the other followers need
@@ -14,8 +14,9 @@ public struct RaftSettings: Sendable {
     public var failoverDelay: UInt64 = 10_000_000
     /// How long a leader waits for an answer before it asks again.
     public var retryInterval: UInt64 = 50_000_000
-    /// How long a leader may wait before it tells followers a new commit index, if no further entries carry it; less
-    /// than `retryInterval`. With 0 it tells them at once, which costs one message and one reply more per commit.
+    /// How long a leader may delay sending a new commit index, in the hope that the next entries will carry it. It must
+    /// be less than `retryInterval`. With 0 the index is sent at once, which costs an extra message and reply per
+    /// commit.
     public var commitNoticeDelay: UInt64 = 0
     /// The maximum number of appends in flight to one follower.
     public var maxInflightAppends = 64
@@ -32,16 +33,16 @@ public struct RaftSettings: Sendable {
     /// The maximum number of entries that one flush gives out to be applied, so that catching up does not hold the
     /// owner's loop.
     public var maxApplyEntries = 1024
-    /// The maximum number of entries that a leader keeps after a snapshot that is being sent to a follower, although
-    /// the owner does not need them any more.
+    /// While a snapshot is being sent to a follower, the leader keeps the entries that follow it, even if a newer
+    /// snapshot covers them. This is the maximum number of such entries.
     public var maxTransferEntries: UInt64 = 1 << 16
-    /// How long a leader keeps old entries, although its owner needs the memory, for a follower that makes no progress.
-    /// A busy disk can take seconds for a sync.
+    /// How long a leader keeps old entries for a follower that makes no progress, when the owner wants to free their
+    /// memory. The time is long because a sync on a busy disk can take seconds.
     public var maxStandstill: UInt64 = 10_000_000_000
     /// By how many entries a learner may be behind when it is made a voter (thesis §4.2.1).
     public var maxPromotionLag: UInt64 = 64
 
-    /// Whether the values fit together: a leader asks again before it steps down, and no limit is 0.
+    /// Whether the values are consistent: for example, a leader retries before it would step down, and no limit is 0.
     var isSensible: Bool {
         let areRetriesInTime = 0 < retryInterval && retryInterval < electionTimeout && commitNoticeDelay < retryInterval
         let areTimeoutsOrdered =

@@ -6,8 +6,8 @@
 /// rather than a generic parameter, because an unspecialised generic call across modules costs four times a direct one,
 /// and specialising would put the whole core into the interface of the module.
 ///
-/// A reference has no meaning on another node: the owner puts the body beside the message it sends, and its own
-/// reference into the message it receives, before it calls `step`.
+/// A reference has no meaning on another node. The sending owner therefore transmits the body along with the message,
+/// and the receiving owner replaces the reference with its own before it calls `step`.
 public struct RaftPayload: Equatable, Sendable {
     /// Bytes that travel with the entry. Copying them copies a pointer.
     public var bytes: [UInt8]
@@ -63,7 +63,8 @@ public struct RaftEntry: Equatable, Sendable {
     var size: Int { payload.size + Self.overhead }
 }
 
-/// A place in the log. An entry that is applied at this index is the proposed one only when its term is the same.
+/// The index and term of a log entry. Both are needed to identify a proposal, because a later leader may put another
+/// entry at the same index.
 public struct LogPosition: Hashable, Sendable {
     /// The entry's index in the log, from 1. Index 0 is the position before the first entry.
     public let index: UInt64
@@ -84,6 +85,6 @@ extension LogPosition: CustomStringConvertible {
 
 /// Bounds of numbers that come from peers, so that adding to them cannot overflow.
 enum RaftBounds {
-    /// No real term or index comes near it.
+    /// The exclusive upper limit for terms, indices and offsets. No real value comes near it.
     static let max: UInt64 = 1 << 62
 }

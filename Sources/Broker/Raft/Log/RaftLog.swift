@@ -4,11 +4,11 @@ struct RaftLog: Sendable {
     private static let shift: UInt64 = 8
     private static let blockEntries: UInt64 = 1 << shift
 
-    /// Each but the last is full.
+    /// The entries, in blocks of `blockEntries`. Every block except the last is full.
     private var blocks: [ContiguousArray<RaftEntry>] = []
-    /// The index of the first entry in the first block, which may have been dropped already.
+    /// The log index of `blocks[0][0]`. That entry may already have been dropped, because only whole blocks are freed.
     private var origin: UInt64
-    /// The entry before the first: the last one that was dropped.
+    /// The position just before the oldest entry, which is that of the last dropped entry.
     private(set) var base: LogPosition
     /// The last entry, or the base.
     private(set) var last: LogPosition
@@ -39,7 +39,7 @@ struct RaftLog: Sendable {
         return blocks[Int(offset >> Self.shift)][Int(offset & (Self.blockEntries - 1))].term
     }
 
-    /// Whether it has this entry, or is based on it.
+    /// Whether the position is that of an entry in the log, or is the log's `base`.
     func contains(_ position: LogPosition) -> Bool { term(at: position.index) == position.term }
 
     mutating func append(_ entry: RaftEntry) {
@@ -57,9 +57,9 @@ struct RaftLog: Sendable {
         uncount(index...last.index)
         last = LogPosition(index: index - 1, term: term)
         if isEmpty { return clear() }
-        let kept = index - origin
-        let block = Int(kept >> Self.shift)
-        let inBlock = Int(kept & (Self.blockEntries - 1))
+        let keptCount = index - origin
+        let block = Int(keptCount >> Self.shift)
+        let inBlock = Int(keptCount & (Self.blockEntries - 1))
         blocks.removeLast(blocks.count - block - (inBlock == 0 ? 0 : 1))
         if inBlock > 0 { blocks[block].removeLast(blocks[block].count - inBlock) }
     }
@@ -71,10 +71,10 @@ struct RaftLog: Sendable {
         uncount(first...index)
         base = LogPosition(index: index, term: term)
         if isEmpty { return clear() }
-        let dead = Int((index + 1 - origin) >> Self.shift)
-        blocks.removeFirst(dead)
-        origin += UInt64(dead) << Self.shift
-        // The first block stays while one of its entries does, without the payloads of the others.
+        let droppedBlocks = Int((index + 1 - origin) >> Self.shift)
+        blocks.removeFirst(droppedBlocks)
+        origin += UInt64(droppedBlocks) << Self.shift
+        // The first block may still contain dropped entries, so at least free their payloads.
         for dropped in Swift.max(first, origin)..<index + 1 {
             blocks[0][Int(dropped - origin)].payload = RaftPayload()
         }
@@ -101,16 +101,16 @@ struct RaftLog: Sendable {
     /// those entries.
     func index(before index: UInt64, count: UInt64, bytes: Int) -> UInt64 {
         var position = index
-        var left = bytes
+        var remainingBytes = bytes
         while position > base.index, index - position < count {
-            left -= self[position].payload.bytes.count
-            if left < 0 { break }
+            remainingBytes -= self[position].payload.bytes.count
+            if remainingBytes < 0 { break }
             position -= 1
         }
         return position
     }
 
-    /// Entries from an index on, as many as the limits allow, and one at least where there is one.
+    /// The entries from an index on, within the limits. The first entry is included even if it exceeds `maxBytes`.
     func entries(from index: UInt64, maxBytes: Int, maxCount: Int) -> [RaftEntry] {
         var found: [RaftEntry] = []
         guard index > base.index, index <= last.index else { return found }
@@ -125,8 +125,9 @@ struct RaftLog: Sendable {
         return found
     }
 
-    /// The last entry at or before an index whose term is not above `term`: nothing after it can match a log whose
-    /// entry at the index has that term. One round trip skips a whole term of conflicts (Raft §5.3, last paragraphs).
+    /// The last entry at or before `index` whose term is at most `term`. Later entries cannot match a peer's log that
+    /// has `term` at `index`, so a whole term of conflicting entries is skipped in one round trip (Raft §5.3, last
+    /// paragraphs).
     func lastPosition(through index: UInt64, termAtMost term: UInt64) -> LogPosition {
         var position = Swift.min(index, last.index)
         while position > base.index, let own = self.term(at: position), own > term { position -= 1 }

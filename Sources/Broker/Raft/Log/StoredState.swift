@@ -24,7 +24,7 @@ package struct SnapshotMark: Hashable, Sendable {
         self.membership = membership
     }
 
-    /// The beginning of a group that starts with these members: nothing has happened yet.
+    /// The empty snapshot at index 0, for a new group with these members.
     package static func beginning(_ membership: Membership) -> SnapshotMark {
         SnapshotMark(position: LogPosition(index: 0, term: 0), membership: membership)
     }

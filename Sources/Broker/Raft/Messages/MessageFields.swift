@@ -14,8 +14,8 @@ public enum RaftDecodingError: Error, Hashable, Sendable {
     case badMembership
 }
 
-/// Reads the fields of a message. Each value has one form only, and every other form is refused. Never traps, and never
-/// allocates more than the bytes at hand can fill.
+/// Reads the fields of a message. Only the canonical encoding of each value is accepted. These methods never trap, and
+/// check each length against the remaining input before they allocate.
 extension ByteReader {
     mutating func byte() throws(RaftDecodingError) -> UInt8 {
         guard let byte = uint8() else { throw .truncated }
@@ -30,6 +30,7 @@ extension ByteReader {
         }
     }
 
+    /// Reads a LEB128 number. Refuses one that exceeds 64 bits or is not in its shortest form.
     mutating func varint() throws(RaftDecodingError) -> UInt64 {
         var value: UInt64 = 0
         var shift: UInt64 = 0
@@ -45,6 +46,7 @@ extension ByteReader {
         }
     }
 
+    /// Reads a LEB128 number that must fit into 32 bits.
     mutating func small() throws(RaftDecodingError) -> UInt32 {
         guard let value = UInt32(exactly: try varint()) else { throw .badNumber }
         return value
@@ -96,7 +98,7 @@ extension ByteReader {
 
 /// Appends the fields of a message.
 extension [UInt8] {
-    /// Seven bits a byte, the lowest first, so that small numbers are small (LEB128).
+    /// Appends a number in LEB128: seven bits per byte, lowest first, so that small numbers take few bytes.
     mutating func appendVarint(_ value: UInt64) {
         var rest = value
         while rest >= 0x80 {

@@ -1,6 +1,6 @@
 internal import WarrenBasics
 
-/// The bytes of a message. Versions and framing are up to the owner.
+/// The binary encoding of messages. Versioning and framing are left to the owner.
 extension RaftMessage {
     private enum Tag: UInt8 {
         case append = 1
@@ -86,7 +86,7 @@ extension RaftMessage {
         }
     }
 
-    /// Reads one message that fills the bytes. `RaftGroup.step` ignores a message that can be read but makes no sense.
+    /// Decodes exactly one message. Only the encoding is checked here; `RaftGroup.step` ignores implausible contents.
     /// - Throws: ``RaftDecodingError`` if the bytes are not exactly one message.
     public init(decoding bytes: ArraySlice<UInt8>) throws(RaftDecodingError) {
         self = try bytes.withUnsafeBufferPointer { bytes throws(RaftDecodingError) in
@@ -147,7 +147,7 @@ extension RaftMessage {
         }
     }
 
-    /// Entries follow each other, so their indices need not be sent.
+    /// Decodes an append. The indices of its entries are not encoded, because they count up from `previous`.
     private static func append(from reader: inout ByteReader) throws(RaftDecodingError) -> Append {
         let previous = try reader.position()
         let commit = try reader.varint()

@@ -1,6 +1,6 @@
 extension RaftMessage {
-    /// Whether the message could have been sent by a correct member. Others are ignored before anything is derived from
-    /// them: no number from a peer may overflow, and no malformed entry may get into the log.
+    /// Whether a correct member could have sent the message. Implausible messages are ignored, so that a peer's numbers
+    /// cannot cause an overflow and no malformed entry gets into the log.
     var isPlausible: Bool {
         guard term > 0 || mayHaveTermZero, term < RaftBounds.max else { return false }
         switch body {

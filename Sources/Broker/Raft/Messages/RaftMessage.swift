@@ -22,15 +22,15 @@ public struct RaftMessage: Equatable, Sendable {
 
     /// The kinds of messages.
     public enum Body: Equatable, Sendable {
-        /// A leader's entries, its commit index, or only its presence (Raft §5.3).
+        /// A leader sends new entries or its commit index, or only checks that it still leads (Raft §5.3).
         case append(Append)
-        /// A member has the entries of an append.
+        /// A member accepts an append.
         case appendReply(AppendReply)
-        /// A member lacks the entry before those of an append.
+        /// A member refuses an append, because its log lacks the entry that precedes the new ones.
         case appendRefusal(AppendRefusal)
         /// A candidate asks for a vote (Raft §5.2), or whether it would get it (thesis §9.6).
         case vote(VoteRequest)
-        /// The answer to it.
+        /// The answer to a vote or pre-vote request.
         case voteReply(VoteReply)
         /// A leader asks its successor to stand for election now (thesis §3.10).
         case timeoutNow
@@ -38,14 +38,14 @@ public struct RaftMessage: Equatable, Sendable {
         case status(GroupStatus)
         /// A piece of a snapshot (Raft §7).
         case snapshotChunk(SnapshotChunk)
-        /// How much of it has arrived.
+        /// A follower reports how much of a snapshot it has received.
         case snapshotReply(SnapshotReply)
     }
 }
 
 /// Entries of a leader, and the position that they follow.
 public struct Append: Equatable, Sendable {
-    /// The entry that comes before them.
+    /// The position of the entry that precedes `entries`.
     public var previous: LogPosition
     /// The leader's commit index.
     public var commit: UInt64
@@ -57,13 +57,14 @@ public struct Append: Equatable, Sendable {
 
 /// A member's answer to entries that matched its log.
 public struct AppendReply: Equatable, Sendable {
-    /// Up to here the log is durable and equals the leader's: commits are counted by this.
+    /// The highest index up to which the member's log matches the leader's and is durable. It counts towards commits.
     public var match: UInt64
-    /// Up to here the log equals the leader's, but may not be durable yet: these entries need not be sent again.
+    /// The highest index up to which the member's log matches the leader's, durable or not. The leader need not send
+    /// these entries again.
     public var received: UInt64
     /// The commit index the member knows.
     public var commit: UInt64
-    /// The latest round it has heard of.
+    /// The highest `Append.round` that the member has received.
     public var round: UInt64
 }
 
@@ -73,15 +74,15 @@ public struct AppendRefusal: Equatable, Sendable {
     public var previousIndex: UInt64
     /// The member's last entry before `previousIndex` whose term is not above the expected one.
     public var hint: LogPosition
-    /// The latest round the member has heard of.
+    /// The highest `Append.round` that the member has received.
     public var round: UInt64
 }
 
 /// A candidate's request.
 public struct VoteRequest: Equatable, Sendable {
-    /// Only asks what the answer would be; the term asked for is the message's plus one.
+    /// Whether this is a pre-vote, which only asks whether the vote would be granted in the term after the message's.
     public var isPreVote: Bool
-    /// The leader itself asked for this election, so that hearing from it is no reason to refuse (thesis §4.2.3).
+    /// Whether the leader asked for this election. If so, members vote even though the leader is alive (thesis §4.2.3).
     public var isTransfer: Bool
     /// The candidate's last entry.
     public var last: LogPosition
@@ -91,7 +92,7 @@ public struct VoteRequest: Equatable, Sendable {
 public struct VoteReply: Equatable, Sendable {
     /// Whether a pre-vote was asked for.
     public var isPreVote: Bool
-    /// The term that was asked for.
+    /// The term in which the candidate wants to be elected.
     public var candidacy: UInt64
     /// Whether the vote is given.
     public var isGranted: Bool
@@ -115,7 +116,7 @@ public struct SnapshotChunk: Equatable, Sendable {
     package var mark: SnapshotMark
     /// Where in the snapshot the bytes belong.
     public var offset: UInt64
-    /// The bytes; the owner may refer to them instead, as in an entry.
+    /// The contents of the piece, either inline or as a reference (see `RaftPayload`).
     public var payload: RaftPayload
     /// Whether it is the last piece.
     public var isLast: Bool
@@ -127,6 +128,6 @@ public struct SnapshotReply: Equatable, Sendable {
     public var index: UInt64
     /// The offset that is wanted next.
     public var nextOffset: UInt64
-    /// Whether all of it is here and being installed.
+    /// Whether the follower has received the whole snapshot and is installing it.
     public var isComplete: Bool
 }

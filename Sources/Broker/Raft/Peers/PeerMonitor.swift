@@ -6,7 +6,7 @@ package struct PeerHeartbeat: Hashable, Sendable {
     package var to: UInt32
     /// The sender's incarnation: higher after every start of the node, and never 0.
     package var incarnation: UInt64
-    /// The incarnation of the receiver that the sender hears; 0 when it hears nothing.
+    /// The receiver's incarnation as last seen by the sender; 0 if the sender currently receives nothing from it.
     package var heard: UInt64
 
     package init(from: UInt32, to: UInt32, incarnation: UInt64, heard: UInt64) {
@@ -37,19 +37,20 @@ package struct PeerOutput: Sendable {
 package enum PeerEvent: Hashable, Sendable {
     /// The node is down, and messages that were sent to it may be lost.
     case down(node: UInt32)
-    /// It hears this node and is heard.
+    /// The node is up: heartbeats arrive in both directions.
     case up(node: UInt32, incarnation: UInt64)
 }
 
-/// Which of the other nodes are up: one state machine per node, in place of heartbeats in each of its groups.
+/// Tracks which of the other nodes are up. Each node has one monitor, so its Raft groups need no heartbeats of their
+/// own.
 ///
 /// A peer is up when each side hears the other. A link that works in only one direction does not count: a follower
 /// could otherwise wait for a leader that does not hear it. A reset link or a new incarnation gives a `down` and then
 /// an `up`, however quickly the node is back: messages may have been lost, and a leader may have forgotten that it led.
 ///
-/// A crash resets the link and is noticed at once. Silence alone is accepted for longer, because a node on a busy
-/// machine may be slow to answer. It is counted in heartbeats that this node has sent, not in time: while this node's
-/// own loop stood still, the messages of the others were there, but unread.
+/// A crash resets the link and is noticed at once. A peer that is merely silent gets more time, because a busy machine
+/// may be slow to answer. Silence is measured in heartbeats that this node has sent instead of in elapsed time, so that
+/// peers are not blamed when this node's own loop stalls and leaves their messages unread.
 ///
 /// ```swift
 /// monitor.received(heartbeat, into: &output)
@@ -61,7 +62,8 @@ package struct PeerMonitor: Sendable {
         let node: UInt32
         /// The highest incarnation that was ever heard.
         var incarnation: UInt64 = 0
-        /// How many heartbeats have been sent since it was last heard; nil when it is not heard.
+        /// The number of heartbeats sent to the peer since its last message; nil if it was never heard or contact was
+        /// lost.
         var silence: Int?
         var isUp = false
     }
@@ -110,7 +112,7 @@ package struct PeerMonitor: Sendable {
     /// The nodes that are up, in order.
     package var upNodes: [UInt32] { peers.filter(\.isUp).map(\.node) }
 
-    /// A node has joined.
+    /// Starts monitoring a node that has joined the cluster.
     package mutating func add(_ node: UInt32, into output: inout PeerOutput) {
         guard node != self.node, !peers.contains(where: { $0.node == node }) else { return }
         peers.append(Peer(node: node))
@@ -118,7 +120,7 @@ package struct PeerMonitor: Sendable {
         if let peer = peers.firstIndex(where: { $0.node == node }) { send(to: peer, into: &output) }
     }
 
-    /// A node has left for good.
+    /// Stops monitoring a node that has left the cluster, and reports it as down.
     package mutating func remove(_ node: UInt32, into output: inout PeerOutput) {
         guard let peer = peers.firstIndex(where: { $0.node == node }) else { return }
         setDown(peer, into: &output)
@@ -161,8 +163,8 @@ package struct PeerMonitor: Sendable {
         }
     }
 
-    /// Another message has come from a node that is up. It counts like a heartbeat, so that a busy link does not look
-    /// silent.
+    /// Records a message other than a heartbeat from a node that is up. The message counts as a heartbeat, so that a
+    /// busy link does not look silent.
     package mutating func heard(from node: UInt32) {
         guard let peer = peers.firstIndex(where: { $0.node == node && $0.isUp }) else { return }
         peers[peer].silence = 0
@@ -174,8 +176,8 @@ package struct PeerMonitor: Sendable {
         lose(peer, into: &output)
     }
 
-    /// A link to a node was opened. It gets a heartbeat at once, so that it is up after one exchange and not an
-    /// interval later.
+    /// Sends a heartbeat over a newly opened link, so that the node is up after one round trip instead of an interval
+    /// later.
     package mutating func linkOpened(_ node: UInt32, into output: inout PeerOutput) {
         if let peer = peers.firstIndex(where: { $0.node == node }) { send(to: peer, into: &output) }
     }

@@ -49,7 +49,7 @@ extension MetricsAddresses {
         var urls: [EndpointURL]
     }
 
-    /// The addresses to try while there is no overview.
+    /// The addresses to try before the broker's overview, which lists its listeners, is available.
     func guesses(from management: EndpointURL) -> [EndpointURL] {
         guard named.isEmpty, !isOff else { return named }
         return [try? EndpointURL("http://\(management.host):\(Self.defaultPort)")].compactMap { $0 }
@@ -64,7 +64,8 @@ extension MetricsAddresses {
             for scheme in schemes {
                 for listener in overview.listeners where listener.node == node {
                     guard listener.protocol == "\(scheme)/prometheus", let port = listener.port else { continue }
-                    // The management API's host is right for the node that answered, and for nodes on the same machine.
+                    // Try the management API's host first for the node that sent the overview. Try it last for other
+                    // nodes, where it works only if they run on the same machine.
                     let own = listener.hosts(seenFrom: management)
                     let hosts = node == overview.node ? [management.host] + own : own + [management.host]
                     for url in hosts.compactMap({ try? EndpointURL("\(scheme)://\($0):\(port)") })
@@ -79,12 +80,12 @@ extension MetricsAddresses {
 }
 
 extension Listener {
-    /// The hosts at which the listener may be reached, as they are written in a URL. Its address is usually a wildcard,
-    /// and the host in a node's name may be known only inside the cluster.
+    /// The hosts at which the listener may be reached, as written in a URL. These are guesses, because the listener's
+    /// IP address is usually a wildcard, and the host in a node's name may resolve only inside the cluster.
     func hosts(seenFrom management: EndpointURL) -> [String] {
         let address = ipAddress.flatMap { ["", "0.0.0.0", "::"].contains($0) ? nil : $0 }
         let name = node?.split(separator: "@").last.map(String.init)
-        // The loopback address of another machine would lead to this one.
+        // Skip loopback addresses of a remote broker, because they would lead to this machine instead.
         return [address, name].compactMap { $0.map(HostName.init) }
             .filter { management.hostName.isLoopback || !$0.isLoopback }.map(\.inURL)
     }

@@ -4,18 +4,20 @@ import WarrenPOSIX
 /// Reads the counts of queues from one node's `/metrics/detailed`, piece by piece as the reply arrives
 /// (https://prometheus.io/docs/instrumenting/exposition_formats/).
 ///
-/// The reply has 500 bytes for each queue. The reader keeps only an unfinished line of it, and a line about the
-/// expected queue allocates nothing: each metric lists the queues in the same order.
+/// The reply has 500 bytes for each queue, so the reader buffers only the current unfinished line. Every metric lists
+/// the queues in the same order, so the reader can usually predict a line's queue and parse the line without
+/// allocating.
 struct MetricsReader {
     private typealias Bytes = UnsafeRawBufferPointer
 
-    /// What is read, as the query of the request.
+    /// The metric families to read. The raw value is the query string that requests them.
     enum Family: String {
         case counts = "family=queue_coarse_metrics&family=queue_consumer_count&family=queue_delivery_metrics"
         case raft = "family=ra_metrics"
     }
 
-    /// In bytes. This is about twice the length of two names of 255 bytes in which every byte is escaped.
+    /// The maximum length of a line, in bytes. This is about twice what a vhost name and a queue name take if both have
+    /// 255 bytes and every byte is escaped.
     private static let maxLineLength = 2_048
 
     /// The node that the reply names as its own; LavinMQ names none.
@@ -32,20 +34,21 @@ struct MetricsReader {
     private var logSize: Int?
     private var maxLogSize: Int?
 
-    /// Queues of other vhosts are skipped: Prometheus has no login, and reports all. Nil skips none.
+    /// The vhosts whose queues are kept; nil for all. The Prometheus endpoint has no login, so it also reports vhosts
+    /// that the user may not see.
     private let vhosts: Set<ExactName>?
     private let hasEscapes: Bool
     private var entries: [QueueCounts.Entry] = []
     private var places: [QueueID: Int] = [:]
-    /// The entries of queues that the node does not lead.
+    /// The indices in `entries` of the queues for which this node is not the leader.
     private var unled: [Int] = []
-    /// The entry that the next line is probably about.
+    /// The index in `entries` of the queue that the next line is probably about.
     private var expected = 0
     private var lastVhost = (name: "", isAllowed: false)
     private var unfinished: [UInt8] = []
     private var hasQueues = false
 
-    /// `hasEscapes` is false for RabbitMQ 3.10, which writes names as they are, as LavinMQ 2.9 does.
+    /// Pass false as `hasEscapes` for RabbitMQ 3.10, which, like LavinMQ 2.9, does not escape names in labels.
     init(_ family: Family = .counts, vhosts: Set<ExactName>?, hasEscapes: Bool = true) {
         self.family = family
         self.vhosts = vhosts
@@ -69,11 +72,12 @@ struct MetricsReader {
         keep(rest)
     }
 
-    /// Ends the reply, and returns its queues with `node` as the node of those that it leads.
+    /// Ends the reply and returns its queues. `name` is recorded as the node of each queue that this node leads.
     mutating func finish(as name: String?) -> [QueueCounts.Entry] {
         if problem == nil, node == nil, !hasQueues { problem = "its response is not RabbitMQ metrics" }
         for place in entries.indices { entries[place].node = name }
-        // A node keeps the last counts of a quorum queue for a while after it has stopped being the leader.
+        // Keep only the delivery counters of queues that are led elsewhere. A former leader of a quorum queue goes on
+        // reporting its last message counts for a while.
         for place in unled {
             let old = entries[place]
             entries[place] = QueueCounts.Entry(old.id, type: old.type)
@@ -107,7 +111,7 @@ struct MetricsReader {
                 Labels($0)
             })
         {
-            // The second name is that of RabbitMQ 3.13.7. The line of the metadata store names no queue.
+            // RabbitMQ 3.13.7 calls the metric `raft_term_total`. Skip the metadata store's line, which names no queue.
             guard let vhost = labels.vhost?.text, let queue = labels.queue?.text,
                 vhosts?.contains(vhost.exact) != false,
                 terms.count < QueueCounts.maxSize
@@ -151,6 +155,7 @@ struct MetricsReader {
         case .consumers: entries[place].consumers = labels.count
         case .delivered, .acknowledged, .autoAcknowledged:
             let count = labels.count ?? 0
+            // A delivery with automatic acknowledgement counts as both delivered and settled.
             entries[place].delivered = (entries[place].delivered ?? 0) &+ (metric == .acknowledged ? 0 : count)
             entries[place].settled = (entries[place].settled ?? 0) &+ (metric == .delivered ? 0 : count)
         case .info:
@@ -159,7 +164,7 @@ struct MetricsReader {
         }
     }
 
-    /// The entry of a queue, which is added if it is new; nil if the queue is skipped.
+    /// The index of a queue in `entries`, where it is added if it is new; nil if the queue is skipped.
     private mutating func place(_ vhost: Value, _ queue: Value) -> Int? {
         if !vhost.equals(lastVhost.name) {
             let name = vhost.text
@@ -223,10 +228,10 @@ private struct Value {
 /// The labels of a line that the reader needs, and the line's value.
 private struct Labels {
     var vhost, queue, type, membership, node, raftSystem: Value?
-    /// Nil unless the number is a possible count.
+    /// The line's value; nil if it is not a plausible count.
     var count: Int?
 
-    /// The metadata store has a Raft system of its own.
+    /// The value if the line is about the Raft system of quorum queues; nil for others, such as the metadata store's.
     var countOfQuorumQueues: Int? { raftSystem?.equals("quorum_queues") == true ? count : nil }
 
     /// Reads `name="value",…} number`; nil for anything else.
@@ -277,8 +282,8 @@ private struct Labels {
         count = Self.count(rest.from(end + 2))
     }
 
-    /// The value up to its closing quotation mark; nil if it has an escape that the format does not know. Then the broker
-    /// writes no escapes, and the name would be read as another name.
+    /// Reads a label's value up to its closing quotation mark. Returns nil for an unknown escape sequence, which shows
+    /// that the broker does not escape names, so unescaping would produce a wrong name.
     private static func value(_ text: UnsafeRawBufferPointer) -> Value? {
         guard let end = text.place(of: "\"") else { return nil }
         if text.before(end).place(of: "\\") == nil { return Value(bytes: text.before(end)) }

@@ -23,9 +23,9 @@ final class MetricsScraper: Sendable {
 
     /// A node that did not answer is left alone for this time, so that it does not delay every refresh.
     private static let retryWait: Duration = .seconds(30)
-    /// A failure that takes less time than this delays nothing, so the node is asked again at the next refresh.
+    /// A failure faster than this does not delay a refresh, so the node is retried at the next refresh.
     private static let quickFailure: Duration = .seconds(1)
-    /// The metrics of 100,000 queues have 50 MB, which are parsed as they arrive.
+    /// The size limit is high because the metrics of 100,000 queues take 50 MB. They are parsed as they arrive.
     private static let limits = RemoteLimits(
         connectTimeout: .seconds(2), requestTimeout: .seconds(15), maxReplySize: 1 << 30)
 
@@ -94,7 +94,8 @@ final class MetricsScraper: Sendable {
         return QueueCounts(readings, missing: nodes.isEmpty ? missing : absent(of: nodes, readings, missing))
     }
 
-    /// The answers of some nodes. A named address is asked too until it is known to lead to another node.
+    /// Reads the metrics of the given nodes. An address that the user configured is also queried, unless an earlier
+    /// reply showed that it belongs to some other node.
     func readings(
         _ family: MetricsReader.Family, on nodes: [String], _ overview: Overview, vhosts: Set<ExactName>
     ) async -> [NodeMetrics] {
@@ -106,7 +107,7 @@ final class MetricsScraper: Sendable {
             .filter { $0.node.map(nodes.contains) == true }
     }
 
-    /// The quorum queues of the first node that names any, in all vhosts. It needs no overview.
+    /// The quorum queues in all vhosts, according to the first node that reports any. This works without an overview.
     func quorumQueues() async -> [QueueID] {
         await withTaskGroup(of: [QueueID].self) { group in
             defer { group.cancelAll() }
@@ -122,7 +123,7 @@ final class MetricsScraper: Sendable {
         }
     }
 
-    /// Asks all at once. The results have the order of the targets.
+    /// Queries all targets concurrently. The results are in the order of the targets.
     private func ask(
         _ targets: [MetricsAddresses.Target], _ family: MetricsReader.Family, _ overview: Overview,
         vhosts: Set<ExactName>, only vhost: String?
@@ -138,7 +139,8 @@ final class MetricsScraper: Sendable {
         }
     }
 
-    /// The nodes that have not answered, each with its own failure or else with that of a named address.
+    /// The nodes that have not answered, each with a reason. If no failure names the node, the reason is taken from the
+    /// first configured address that failed, if any.
     private func absent(
         of nodes: [String], _ readings: [NodeMetrics], _ failures: [QueueCounts.Missing]
     ) -> [QueueCounts.Missing] {
@@ -237,7 +239,8 @@ extension QueueCounts {
             var places = Dictionary(uniqueKeysWithValues: entries.enumerated().lazy.map { ($1.id, $0) })
             for entry in readings.dropFirst().lazy.flatMap(\.entries) {
                 if let place = places[entry.id] {
-                    // Each node counts the deliveries to its own clients.
+                    // Keep the entry with the higher weight, and add the other entry's delivery counters to it, because
+                    // each node counts only the deliveries to its own clients.
                     let other = entry.weight > entries[place].weight ? exchange(&entries[place], with: entry) : entry
                     if let delivered = other.delivered {
                         entries[place].delivered = (entries[place].delivered ?? 0) &+ delivered
@@ -249,7 +252,8 @@ extension QueueCounts {
                 }
             }
         }
-        // The deliveries of a deleted queue are reported for two more minutes (findings/metrics-keep-deleted-queues.sh).
+        // Drop queues that have only delivery counters, because RabbitMQ reports these for two more minutes after a
+        // queue is deleted (findings/metrics-keep-deleted-queues.sh).
         entries.removeAll { $0.delivered != nil && $0.ready == nil && $0.type == nil && $0.consumers == nil }
         self.init(
             entries: entries, source: .prometheus(nodes: readings.compactMap(\.node)), missing: missing,
@@ -258,8 +262,9 @@ extension QueueCounts {
 }
 
 extension QueueCounts.Entry {
-    /// Decides between two nodes that report the same queue: a leader comes before a follower. RabbitMQ 3 does not say
-    /// which node leads, so after a change of leader the larger count is used, so that a purge never looks harmless.
+    /// Ranks the entries of nodes that report the same queue; the highest wins. A leader ranks above a follower.
+    /// RabbitMQ 3 does not say which node leads, so there the larger message count wins, to avoid understating what a
+    /// purge would delete.
     fileprivate var weight: Int { node == nil ? -2 : (ready ?? -1) + (unacknowledged ?? 0) }
 }
 

@@ -18,10 +18,10 @@ extension Action {
             naming: panel.listing == nil ? .none : .object)
     }
 
-    /// Where it applies.
+    /// The panels and detail views that offer this action.
     var places: [KeyScope] { KeyScope.all.filter { $0.offers(self) } }
 
-    /// The panels whose objects its command takes by name.
+    /// The panels in which a name is looked up if it follows this action's command, as in `:delete NAME`.
     var namedIn: [PanelID] {
         switch naming {
         case .none: []

@@ -6,7 +6,7 @@ import WarrenReports
 import WarrenTerminal
 
 extension ConsoleState {
-    /// Carries out an action that has no code of its own.
+    /// Carries out an action that is common to all panels.
     mutating func performCommon(_ action: Action) -> [Effect] {
         if let step = action.step { return move(step) }
         if let panel = PanelID(rawValue: action.name) {

@@ -1,10 +1,11 @@
 import WarrenBasics
 import WarrenPanelKit
 
-/// Where an action applies. A key may mean something else in another place.
+/// A place in the console that has its own set of actions: a panel or a detail view. The same key may trigger different
+/// actions in different places.
 enum KeyScope: Hashable, Sendable {
     case panel(PanelID)
-    /// One object of a panel's list.
+    /// The detail view of one object in a panel's list.
     case detail(PanelID)
 
     /// Every place, in the order of the panels.
@@ -14,10 +15,9 @@ enum KeyScope: Hashable, Sendable {
 
     var isList: Bool { if case .panel(let panel) = self { panel.listing != nil } else { false } }
 
-    /// Whether it is one object.
     var isDetail: Bool { if case .detail = self { true } else { false } }
 
-    /// Its actions, in the order of the help.
+    /// The actions that are offered here, in the order in which the help lists them.
     var actions: [Action] { Self.actions[self] ?? [] }
 
     /// Whether an action applies here.

@@ -9,7 +9,7 @@ extension ConsoleState {
         PanelID.allCases.filter { $0 != panel && $0.needs.contains { $0.isFeature && $0.refusal(self) != nil } }
     }
 
-    /// The actions of this place, without those that open a hidden panel.
+    /// The actions of the current panel or detail view, without those that open a hidden panel.
     var shownActions: [Action] {
         let hidden = Set(hiddenPanels.map(\.name))
         return keyScope.actions.filter { !hidden.contains($0.name) }
@@ -21,7 +21,8 @@ extension ConsoleState {
             ?? (keyScope.offers(action) ? nil : "not available in \(keyScope.title)")
     }
 
-    /// The same for a command that names its object, and so works in every place.
+    /// Like ``refusal(of:)``, but without the checks that depend on the current panel. A command that names its object
+    /// needs only these checks, because it works in every panel.
     package func refusal(ofAnyPlace action: Action) -> String? {
         let action = action.standIn(self) ?? action
         if action.isDangerous, let refusal = writeGuard.refusal(at: now) { return refusal }

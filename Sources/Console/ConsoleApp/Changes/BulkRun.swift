@@ -22,7 +22,7 @@ struct BulkRun: Sendable {
     private var moved: (tally: MoveTally, order: MoveOrder)?
     /// The number of changes that are not sent because the run was stopped.
     private var dropped = 0
-    /// Why it was stopped; nil if the user did it.
+    /// Why the run was stopped; nil if the user stopped it or it was not stopped.
     private var stopReason: String?
     /// False if the first step of an undo has failed.
     private var isRestored = true
@@ -60,7 +60,8 @@ struct BulkRun: Sendable {
             recordFailure(error.message)
             // Each further change would wait just as long, and the broker might still apply it at any later time.
             if error.leavesResultUnknown { stop(because: "the last result is unknown") }
-            // The object was not restored. The next steps depend on it.
+            // The step of the undo that restores the object has failed. Stop, because the later steps depend on that
+            // object.
             if undo != nil, done == 1 || sent?.job != nil {
                 isRestored = false
                 stop()
@@ -76,7 +77,7 @@ struct BulkRun: Sendable {
     /// The undo, once it has restored its object and all its steps were sent.
     var completedUndo: Undo? { done == total && isRestored ? undo : nil }
 
-    /// Drops the changes that were not sent. The one in flight still ends.
+    /// Drops the changes that were not sent. The change in flight still completes.
     mutating func stop(because reason: String? = nil) {
         dropped += waiting.count
         waiting = []

@@ -11,7 +11,7 @@ import WarrenQueuePanels
 /// Without a majority, RabbitMQ reports a change as failed but applies it when the nodes return. The console therefore
 /// does not send such changes.
 extension ConsoleState {
-    /// The changes that repair a cluster.
+    /// The actions that can repair a cluster, and so are allowed without a majority.
     private static let repairs: Set<Action> = [.faultMenu, .restartNode]
     /// The changes that do not write to RabbitMQ's metadata store. Every other change does.
     private static let withoutMetadata: Set<Action> = [
@@ -37,9 +37,10 @@ extension ConsoleState {
     /// Why an action must wait for the majority of the cluster; nil if it need not.
     func majorityRefusal(of action: Action) -> String? {
         guard action.isDangerous, !Self.repairs.contains(action) else { return nil }
-        // A probe that runs can always be stopped.
+        // A running probe can always be stopped.
         if action == .probe, liveMonitor.probe?.hasEnded == false { return nil }
-        // A Warren node in a minority serves no requests at all.
+        // Changes that write no metadata need no majority, except on Warren, whose nodes serve no requests at all in a
+        // minority.
         if Self.withoutMetadata.contains(action), monitor.capabilities?.product != .warren { return nil }
         return missingMajority
     }

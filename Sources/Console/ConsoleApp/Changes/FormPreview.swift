@@ -34,8 +34,9 @@ extension ConsoleState {
         return [.reread(ticket, mutation)]
     }
 
-    /// Whether the form has shown everything that a confirmation of this change would, for long enough to be seen. If
-    /// the change may delete messages, Enter must be pressed on the submit button, not in a field.
+    /// Whether the form's preview can replace the confirmation dialog, because it has shown the same facts for long
+    /// enough to be seen. If the change may delete messages, Enter must also be pressed on the submit button, not in a
+    /// field.
     func hasPreviewed(_ mutation: Mutation, in form: Form) -> Bool {
         guard formPreview?.mutation == mutation, case .known(let radius)? = formPreview?.lookup else { return false }
         let age = now - radius.readAt
@@ -51,7 +52,7 @@ extension ConsoleState {
         var phrases: [Phrase] = form.summary.map { ($0, .text) }
         if let mutation = form.previewed {
             switch formPreview?.mutation == mutation ? formPreview?.lookup : nil {
-            // The first sentence is the form's summary.
+            // Drop the first phrase, because it repeats the form's summary.
             case .known(let radius): phrases += radius.phrases(at: now).dropFirst()
             case .failed(let error): phrases.append((error.reason.capitalizedFirst + ".", .dim))
             case .pending, nil: phrases.append(("Checking the queues …", .dim))

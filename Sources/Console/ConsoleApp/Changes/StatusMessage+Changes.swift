@@ -55,7 +55,7 @@ extension StatusMessage {
 }
 
 extension MoveTally {
-    /// Moving no messages, or fewer than were requested, is a warning.
+    /// How the status line rates the move. Moving no messages, or fewer than were requested, is a warning.
     var outcome: StatusMessage.Outcome {
         if problem != nil || unsure > 0 { return .failed }
         let mayHaveMovedAny = moved > 0 || isEstimate

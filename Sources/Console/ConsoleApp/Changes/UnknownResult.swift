@@ -8,7 +8,7 @@ import WarrenPanelKit
 /// A change that was sent but not answered. RabbitMQ applies such a change when its majority returns, however late that
 /// is, so the console shows it until the broker's state reveals the result.
 struct UnknownResult: Sendable {
-    /// How often the broker is asked.
+    /// How often to check whether the broker has applied the change.
     static let checkInterval: Duration = .seconds(3)
     /// A change counts as failed if a cluster with a majority has not applied it for this long. RabbitMQ gives up after
     /// 60 s.
@@ -38,7 +38,8 @@ extension ConsoleState {
         return "Result unknown for \(Figures.age(now - first.since)): \(first.title)\(more). It may still happen."
     }
 
-    /// The key that ends the wait; nil while that key would stop a move, a drill or a tail.
+    /// The hint for the key that dismisses an unknown result; nil while that key would stop a move, a drill or a tail
+    /// instead.
     var unknownResultHint: String? { activities.isEmpty ? "\(keyName(of: .stopMove)) stops waiting" : nil }
 
     /// Takes the oldest unknown result off the screen.
@@ -49,20 +50,21 @@ extension ConsoleState {
 
     /// Remembers a change that has ended without a result.
     mutating func watch(_ mutation: Mutation, after result: Result<MutationResult, EndpointError>) {
-        // A job reports its own result.
+        // Long-running changes (jobs), such as moves, are excluded because they report their own result.
         guard case .failure(let error) = result, error.leavesResultUnknown, !mutation.onlyReads, mutation.job == nil
         else { return }
         unknownResults.append(UnknownResult(mutation, at: now))
     }
 
-    /// Asks for the results that are due. Without a majority the broker's state proves nothing.
+    /// Starts the checks that are due. None is started while the cluster lacks a majority, because a change that is
+    /// missing then may still be applied later.
     mutating func checkUnknownResults() -> [Effect] {
         guard !unknownResults.isEmpty else { return [] }
-        let isWaiting = missingMajority != nil
+        let lacksMajority = missingMajority != nil
         var effects: [Effect] = []
         for place in unknownResults.indices {
-            if isWaiting { unknownResults[place].absentSince = nil }
-            guard !isWaiting, let due = unknownResults[place].nextCheck, due <= now else { continue }
+            if lacksMajority { unknownResults[place].absentSince = nil }
+            guard !lacksMajority, let due = unknownResults[place].nextCheck, due <= now else { continue }
             unknownResults[place].nextCheck = nil
             effects.append(.verify(unknownResults[place].mutation))
         }

@@ -30,7 +30,7 @@ enum Chrome {
         }
         let start = tabs.last?.columns.upperBound ?? 0
         let hint = " \(state.keyName(of: .help)) help"
-        // The colour of a context runs through the rest of the row.
+        // If the context has a colour, fill the rest of the row with a line in that colour.
         if let role = state.settings.context?.color?.role {
             canvas.put(
                 String(repeating: "━", count: max(0, canvas.size.columns - start)), role, column: start, row: row)

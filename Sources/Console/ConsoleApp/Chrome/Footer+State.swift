@@ -2,7 +2,8 @@ import WarrenConsoleKit
 import WarrenPanelKit
 
 extension Footer {
-    /// The keys that matter now: those of the dialog, or else the possible actions by their rank.
+    /// Creates the footer with the keys of the open dialog, or else with the available actions in the order of their
+    /// `footerRank`.
     init(_ state: ConsoleState, width: Int) {
         if let hints = state.dialog?.hints ?? state.opening.map({ _ in [("esc", "cancel")] }) {
             // The hint that confirms a change is placed far from the hints that start one, so that a double click

@@ -16,7 +16,7 @@ extension Header {
         let rawValue: Int
 
         static let addresses = Brevity(rawValue: 1)
-        /// The scheme of the address, and the interval.
+        /// The URL's scheme and the refresh interval.
         static let details = Brevity(rawValue: 2)
         /// The words after the counts of problems.
         static let words = Brevity(rawValue: 4)
@@ -176,7 +176,7 @@ extension ConsoleState {
         return "\(problem.kind == .alarm ? alarms.first ?? "alarm" : "partition") \(name)"
     }
 
-    /// When the panel's data arrived, whether they are old, and the last error.
+    /// When the panel's data arrived, whether it is stale, and the last error.
     var freshness: Freshness { panel.type.freshness(self) }
 
     /// The age of the panel's data, and whether it is stale.
@@ -185,7 +185,7 @@ extension ConsoleState {
         return (freshness.sampledAt.map { max(.zero, viewedAt - $0) }, freshness.isStale)
     }
 
-    /// The problem of the endpoint or of the panel's data, as text; `nil` if there is none.
+    /// Describes why the endpoint is unusable or the panel's data is out of date; `nil` if all is well.
     package var problem: String? {
         // Each line of the list of contexts has its own problem and age.
         if panel == .contexts { return nil }

@@ -4,7 +4,7 @@ import WarrenTerminal
 
 /// A tab in the second line: a key and a title.
 struct Tab {
-    /// What a click on it does.
+    /// The action that a click on the tab performs.
     let action: Action
     let key: String
     /// The title: between brackets if the tab is open, otherwise between blanks.

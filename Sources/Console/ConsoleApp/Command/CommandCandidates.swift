@@ -43,8 +43,8 @@ struct CommandCandidates: CommandCompleting {
         let words = typed.split(separator: " ", omittingEmptySubsequences: false).map(String.init)
         guard let verb = words.first, words.count > 1 else { return Fault.verbs.filter { $0.hasPrefix(typed) } }
         let done = words.dropLast()
-        let takes = Fault.linkVerbs[verb] != nil ? 2 : 1
-        guard words.count - 1 <= takes else { return [] }
+        let nodeCount = Fault.linkVerbs[verb] != nil ? 2 : 1
+        guard words.count - 1 <= nodeCount else { return [] }
         return nodes.filter { $0.hasPrefix(words[words.count - 1]) && !done.dropFirst().contains($0) }
             .map { (done + [$0]).joined(separator: " ") }
     }

@@ -53,11 +53,11 @@ extension CommandPrompt: ConsoleDialog {
             let name = option.prefix { !$0.isWhitespace }
             return TextWidth.cutMiddle(option.dropFirst(name.count < option.count ? name.count + 1 : 0), 24)
         }
-        let room = canvas.size.columns - 2
+        let availableWidth = canvas.size.columns - 2
         var first = 0
         func width(_ range: ClosedRange<Int>) -> Int { words[range].reduce(-2) { $0 + TextWidth.of($1) + 2 } }
         if let current {
-            while first < current, width(first...current) > room { first += 1 }
+            while first < current, width(first...current) > availableWidth { first += 1 }
         }
         var pen = 1
         for (place, word) in words.enumerated().dropFirst(first) {

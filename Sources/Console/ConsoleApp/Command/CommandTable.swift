@@ -31,7 +31,8 @@ enum CommandTable {
     struct Entry: Hashable, Sendable {
         /// The name as it is typed.
         var name: String
-        /// Its argument; `nil` for none. If an action has the same name, the argument can be left out.
+        /// The kind of argument that the command takes; `nil` for none. The argument is optional if the command is also
+        /// the name of an action.
         var argument: Argument?
         /// What it does.
         var meaning: String

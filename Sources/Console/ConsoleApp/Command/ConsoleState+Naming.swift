@@ -5,7 +5,7 @@ import WarrenManagementModel
 import WarrenMonitor
 import WarrenPanelKit
 
-/// Objects as commands name them: `:purge orders.eu`.
+/// Commands that take the name of an object, such as `:purge orders.eu`.
 extension ConsoleState {
     /// The loaded objects of a panel.
     func objects(in panel: PanelID) -> [ObjectRef] { panel.listing?.objects(self) ?? [] }
@@ -23,7 +23,8 @@ extension ConsoleState {
             // The object may be new: refresh, so that the next attempt finds it.
             return refuse("Unknown \(nouns) \(name). \(hint ?? "Tab lists them all.")") + [.monitor(.refresh)]
         }
-        // A policy and an operator policy may have the same identity. The policy comes first, and commands change it.
+        // Refuse a name that exists in several vhosts. Two matches with the same ID are not ambiguous: they are a
+        // policy and an operator policy, and the command applies to the policy, which comes first.
         if listed.contains(found), found.contains(where: { $0.id != target.id }) {
             let vhosts = found.filter { !$0.id.vhost.isEmpty }.map { ":vhost \($0.id.vhost)" }.joined(separator: ", ")
             return refuse("\(found.count) vhosts contain \(name). Select one first: \(vhosts).")
@@ -33,7 +34,8 @@ extension ConsoleState {
         return effects + perform(action)
     }
 
-    /// An object that is not loaded but may exist; nil if the whole list is loaded. The action reads the object first.
+    /// A reference to an object that is not in the loaded list but may still exist; nil if that list is complete and
+    /// current. The action reads the object before it does anything else.
     private func unlisted(_ name: String, in panel: PanelID) -> ObjectRef? {
         guard let listing = panel.listing else { return nil }
         // The list of another panel may be old: it is not polled.
@@ -42,7 +44,7 @@ extension ConsoleState {
         return listing.unlisted(ObjectID(vhost: pageRequest.vhost ?? "/", name: name))
     }
 
-    /// The fault with full node names: the user may type only the beginning of a name if no other node has it.
+    /// Returns the fault with full node names. The user may abbreviate a node's name to any unambiguous prefix.
     func completed(_ fault: Fault) -> Fault {
         func whole(_ name: String) -> String {
             let names = monitor.cluster.nodes.map(\.name)

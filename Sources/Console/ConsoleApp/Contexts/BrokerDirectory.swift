@@ -13,10 +13,10 @@ package actor BrokerDirectory {
     private let open: Open
     /// The brokers that are open or being opened.
     private var brokers: [String: Task<ConsoleBroker, any Error>] = [:]
-    /// The contexts that have accepted the user.
+    /// The contexts whose login has succeeded at least once.
     private var accepted: Set<String> = []
 
-    /// A directory that may have one open broker already: the one that the console starts on.
+    /// Creates a directory. `first` is the broker that the console starts on, which is already open.
     package init(first: ConsoleBroker? = nil, open: @escaping Open) {
         self.open = open
         guard let first, let name = first.settings.context?.name else { return }
@@ -39,7 +39,7 @@ package actor BrokerDirectory {
         }
     }
 
-    /// The broker of a context, after it has answered.
+    /// Opens the broker of a context, and returns it once it has answered a request.
     func reach(_ name: String, login: Login?) async -> Result<ConsoleBroker, EndpointError> {
         if let login { brokers[name] = Task { [open] in try await open(name, login) } }
         var reader = BrokerSummaryReader()
@@ -78,7 +78,8 @@ package actor BrokerDirectory {
 
     private func accept(_ name: String) { accepted.insert(name) }
 
-    /// The user may correct a password that has never worked: read it again at the next attempt.
+    /// Forgets a broker whose login has never worked, so that the next attempt reads the password again. The user may
+    /// have corrected it by then.
     private func forgetLogin(_ name: String) {
         if !accepted.contains(name) { brokers[name] = nil }
     }

@@ -9,14 +9,15 @@ import WarrenMonitor
 import WarrenPanelKit
 import WarrenTerminal
 
-/// What the state on the screen must know of the other open brokers. Each of those has a state of its own.
+/// A summary of the open brokers that are not on the screen, for the visible ``ConsoleState``. Each broker has its own
+/// state.
 struct OtherBrokers: Hashable, Sendable {
     var names: Set<String> = []
     /// Whether one of them runs in this process.
     var hasEmbedded = false
-    /// What is lost there when this process ends.
+    /// The warning about what the embedded broker loses when this process ends.
     var lossOnQuit: String?
-    /// The progress of work that goes on there.
+    /// The progress line of a move or other activity on one of those brokers.
     var activity: String?
 
     init(_ states: [ConsoleState] = []) {
@@ -32,7 +33,7 @@ struct OtherBrokers: Hashable, Sendable {
     }
 }
 
-/// A context that the user waits for.
+/// A context that is being opened while the user waits.
 struct ContextOpening: Hashable, Sendable {
     let name: String
     let ticket: Ticket
@@ -64,8 +65,8 @@ extension ConsoleState {
         return [.openContext(ticket, name, login)]
     }
 
-    /// The work that must not continue out of sight, if any. A move may continue, because every context shows its
-    /// progress.
+    /// Why the console cannot switch contexts now: some running work must not continue out of sight. A move does not
+    /// prevent a switch, because its progress is shown in every context.
     private var reasonToStay: String? {
         if let run = bulkRun {
             return "\(run.verb) is at \(run.done) of \(run.total); wait, or press \(keyName(of: .back)) to stop it"
@@ -104,7 +105,8 @@ extension ConsoleState {
             label.asksForLogin(after: failure)
         else { return refuse("Still on \(contextName): \(opening.name) cannot be opened: \(failure.contextWords)") }
         let user = opening.user ?? label.user
-        // Without a user Warren has tried guest, which most brokers refuse.
+        // If no user was given, Warren has tried `guest`, which most brokers refuse. Do not report that as a wrong
+        // password.
         let isRefused = failure != .passwordMissing && user != nil
         status = nil
         dialog = Form.login(

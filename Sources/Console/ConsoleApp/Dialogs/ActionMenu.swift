@@ -38,7 +38,7 @@ struct ActionMenu: ConsoleDialog {
     }
 
     func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
-        // An action without a key is shown with its command, which begins with the key of the prompt.
+        // Also accept the key that opens the command prompt, because actions without a key are listed as `:command`.
         let chosen = key == .enter ? actions[cursor] : state.settings.keys.action(for: key, among: actions + [.command])
         if let chosen { return state.closeDialog { $0.perform(chosen) } }
         let place: Int? =
@@ -61,9 +61,9 @@ struct ActionMenu: ConsoleDialog {
         let keys = actions.map { action in
             let name = state.keyName(of: action)
             guard let key = state.settings.keys.keys(of: action).first else { return name }
-            // In a menu, Enter runs the line that has the focus.
+            // Do not show Enter as an action's key, because in a menu it runs the focused line.
             if key == .enter { return "" }
-            // The key of a tab does not say which panel it opens.
+            // Add the panel's name, because the key of a tab alone does not say which panel it opens.
             let isTab = PanelID(rawValue: action.name) != nil
             return isTab ? "\(name) \(action.name)" : name
         }

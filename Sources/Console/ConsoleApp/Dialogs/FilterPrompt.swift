@@ -2,21 +2,21 @@ import WarrenConsoleKit
 import WarrenPanelKit
 package import WarrenTerminal
 
-/// The filter of the open list while it is typed, in the list's border.
+/// The prompt in which the user types a filter for the open list. It appears in the list's border.
 struct FilterPrompt: ConsoleDialog {
     var field: TextField
 
     let hints: [KeyHint] = [
         ("enter", "apply"), ("esc", "cancel"), ("!text", "not"), ("~regex", "match"), ("ready>1k", "field"),
     ]
-    /// The user wants to see what the filter does to the rows.
+    /// The rows keep updating, so that the user sees the filter's effect while typing.
     let freezesRows = false
 
     func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
         switch key {
         case .escape, .control("c"): state.closeDialog()
         case .enter, .tab:
-            // The error is shown beside the field.
+            // Keep the prompt open while the filter is invalid. The error is shown beside the field.
             guard state.list.filterError == nil else { return [] }
             state.dialog = nil
             return state.setFilter(field.text)
@@ -34,7 +34,7 @@ struct FilterPrompt: ConsoleDialog {
 
     mutating func paste(_ line: String) { field.insert(line) }
 
-    /// The list draws the field in its border.
+    /// Draws nothing, because the list itself draws the field in its border.
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {}
 }
 

@@ -3,7 +3,8 @@ import WarrenConsoleKit
 import WarrenPanelKit
 import WarrenTerminal
 
-/// The help: the keys of this place first, then the common ones, and what the columns mean. `/` searches it.
+/// The help screen. It lists the keys of the current panel or detail view, then the common keys and the meanings of the
+/// columns. `/` searches it.
 struct HelpScreen: ConsoleDialog {
     enum Line: Hashable {
         case head(String)
@@ -14,7 +15,7 @@ struct HelpScreen: ConsoleDialog {
     private typealias Item = (keys: String, text: String, isBarred: Bool, name: String)
     private typealias Section = (title: String, items: [Item])
 
-    /// The first line on the screen.
+    /// The index of the first visible line.
     var top = 0
     /// What is searched for; nil before `/`.
     var search: TextField?
@@ -74,7 +75,7 @@ struct HelpScreen: ConsoleDialog {
         }
     }
 
-    /// The width inside the help on a screen of `columns`, and the width of its keys.
+    /// The inner width of the help box and the width of its key column, for a screen that is `columns` wide.
     private static func widths(_ columns: Int) -> (inside: Int, keys: Int) {
         let inside = min(100, columns - 4)
         return (inside, min(16, inside / 3))
@@ -131,11 +132,11 @@ struct HelpScreen: ConsoleDialog {
         return sections
     }
 
-    /// The actions that this place lacks, each under the first place that has it.
+    /// The actions that the current view does not offer, each listed under the first view that does.
     private static func otherPanels(_ state: ConsoleState) -> [Section] {
         var seen = Set(state.keyScope.actions)
         let hidden = state.hiddenPanels.flatMap { [KeyScope.panel($0), .detail($0)] }
-        // The overview borrows its actions from the other panels.
+        // The overview comes last, because it only repeats actions that belong to other panels.
         let places = KeyScope.all.filter { !hidden.contains($0) && $0 != .panel(.overview) } + [.panel(.overview)]
         return places.map { place in
             let actions = place.panelActions.filter { seen.insert($0).inserted }

@@ -92,7 +92,7 @@ struct KeyFile {
         return "there is no key '\(name)'; try a, space, ctrl-d, F1, esc, enter, tab, up, pgdn …"
     }
 
-    /// Reports every key of the file that has another action in the same place already.
+    /// Reports every key in the file that is already bound to another action in the same panel or detail view.
     private mutating func findConflicts(in map: KeyMap) {
         for (position, binding) in bindings.enumerated() {
             let own = binding.action
@@ -115,6 +115,6 @@ package struct KeyFileErrors: Error, Hashable, Sendable, CustomStringConvertible
     /// In the order of the file's lines; never empty.
     package var errors: [FileError]
 
-    /// One a line.
+    /// The errors, one per line.
     package var description: String { errors.map(\.description).joined(separator: "\n") }
 }

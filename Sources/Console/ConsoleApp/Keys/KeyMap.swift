@@ -11,7 +11,8 @@ package struct KeyMap: Sendable {
 
     package static let standard = KeyMap(bindings: [:])
 
-    /// The actions whose standard keys changed in version 0.4. A key file that was valid before may use the new ones.
+    /// The actions whose standard keys changed in version 0.4. An older key file may already bind those new keys to
+    /// other actions.
     private static let movedActions: Set = [
         "change-reading", "diff-broker", "diff-file", "export-definitions", "fix", "fold", "group-by",
         "import-definitions", "probe", "route", "run-drill", "run-drill-here", "set-topic-permission", "show-drill",
@@ -65,6 +66,6 @@ extension ConsoleState {
 
     package func keyName(opening panel: PanelID) -> String { keyName(of: .show(panel)) }
 
-    /// What a key does here.
+    /// The action that a key triggers in the current panel or detail view.
     func action(for key: Key) -> Action? { settings.keys.action(for: key, among: keyScope.actions) }
 }

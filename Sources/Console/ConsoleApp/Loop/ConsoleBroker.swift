@@ -16,18 +16,20 @@ package struct ConsoleBroker: Sendable {
     package var mover: (any MessageMoving)?
     /// Measures confirms over AMQP; nil if no address is known (``ConsoleSettings/probeName``).
     package var probe: (any ConfirmProbing)?
-    /// Runs drills on this broker, without crashes.
+    /// Runs drills on this broker. These drills do not crash nodes.
     package var drills: (any DrillRunning)?
-    /// Called whenever the screen changes, with whether it shows the timeline of the cluster.
+    /// Called whenever the data needed by the screen changes. The argument says whether the cluster's timeline is
+    /// shown.
     package var onTimeline: (@Sendable (_ isShown: Bool) -> Void)?
     /// Called after each frame, with the time that it took to draw.
     package var onFrame: (@Sendable (Duration) -> Void)?
-    /// Called after a purge that kept a safety copy. The broker sees such a purge only as a consumer.
+    /// Called after a purge that kept a safety copy. Such a purge consumes the messages, so the broker cannot tell that
+    /// it was a purge.
     package var onPurgeWithCopy: (@Sendable (_ vhost: String, _ queue: String) -> Void)?
 
     /// Called when the conversion of a queue begins and ends. The demo stops its clients meanwhile, as an operator would.
     package var onConversion: (@Sendable (QueueID, _ isRunning: Bool) -> Void)?
-    /// The tunnel through which it is reached.
+    /// The tunnel through which the broker is reached; nil if there is none.
     package var tunnel: Tunnel?
 
     /// A broker with at least one endpoint.

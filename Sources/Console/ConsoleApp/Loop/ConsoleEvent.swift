@@ -21,7 +21,7 @@ indirect enum ConsoleEvent: Sendable {
     /// The terminal has this size now.
     case resize(Size)
     case monitor(MonitorState)
-    /// The object of a change was read again, for the confirmation.
+    /// The object that a change affects was read again, so that the confirmation dialog can show current figures.
     case reread(Ticket, Result<BlastRadius, EndpointError>)
     /// A context has answered, or cannot be opened.
     case contextOpened(Ticket, Result<ConsoleBroker, EndpointError>)
@@ -31,7 +31,7 @@ indirect enum ConsoleEvent: Sendable {
     case verified(Mutation, isDone: Bool?)
     /// A request or a running change has news for its panel.
     case news([PanelEffect])
-    /// Moves of earlier consoles were killed before they ended.
+    /// The action log has moves that did not finish because an earlier console process was killed.
     case interrupted([ActionRecord])
     /// An action that does not change the broker has succeeded.
     case done(String)

@@ -9,7 +9,8 @@ import WarrenPanelKit
 import WarrenQueuePanels
 import WarrenTerminal
 
-/// One run of the console: waits for input and answers, passes them to the states, and draws one of these.
+/// The console's event loop. It waits for input and for replies from brokers, passes them to each broker's
+/// ``ConsoleState``, and draws the state of the current broker.
 ///
 /// Each broker has its own state, session and mailbox, and input goes only to the broker on the screen. A dialog, an
 /// undo or a late answer of one broker therefore cannot affect another.
@@ -28,7 +29,8 @@ final class ConsoleLoop {
     private var shown: OpenBroker
     /// The brokers that were on the screen before.
     private var hidden: [OpenBroker] = []
-    /// What was found out about messages at risk after the user had quit; nil before that.
+    /// Warnings about messages at risk that arrived after the user had quit, and so were never shown; nil until the
+    /// user quits.
     private(set) var unseenResults: [String]?
 
     init(_ broker: ConsoleBroker, directory: BrokerDirectory, screen: Screen, waker: Waker, options: ConsoleOptions) {
@@ -38,11 +40,12 @@ final class ConsoleLoop {
         shown.session.recorder.writer = options.recording
     }
 
-    /// Runs until the end. The state gets `first` before any input.
+    /// Runs until the user quits or a signal ends the console. The event `first` is handled before any input.
     func run(after first: ConsoleEvent?) -> ConsoleRunner.End {
         if let first { shown.update(first) }
         while true {
-            // A frame with the old rows would only delay the new ones.
+            // If a new page of queues is about to arrive, skip this frame: drawing the old rows would only delay the
+            // new ones.
             let awaitsPage = exchange(&shown.session.awaitsPage, with: false)
             if !awaitsPage { draw() }
             let ticking = [shown] + hidden.filter(\.state.hasWork)
@@ -81,7 +84,7 @@ final class ConsoleLoop {
         }
     }
 
-    /// Puts the context on the screen that the shown state has asked for.
+    /// Switches to another context if the visible state has requested that.
     private func followSwitch() {
         guard let name = shown.session.wantedContext.take() else { return }
         let reached = shown.session.reached.take().flatMap { $0.settings.context?.name == name ? $0 : nil }
@@ -161,8 +164,8 @@ private final class OpenBroker {
         update(.tick)
     }
 
-    /// A remote broker is not polled while it is hidden. The embedded broker still is, because the confirmation before
-    /// quitting counts its clients.
+    /// Takes the broker off the screen. A hidden remote broker is not polled. The embedded broker still is, because the
+    /// confirmation before quitting counts its clients.
     func hide() {
         for effect in state.hide() { session.run(effect, &state) }
         update(.tick)

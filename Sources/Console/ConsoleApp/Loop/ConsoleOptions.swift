@@ -13,15 +13,15 @@ package struct ConsoleOptions: Sendable {
     package var otherBrokers: OtherBroker.Reader?
     /// Runs drills on a throw-away cluster.
     package var drills: (any DrillRunning)?
-    /// Where standard output and error go while the console owns the terminal, a file of mode 0600; `nil` discards
-    /// them.
+    /// The file (mode 0600) that receives standard output and standard error while the console owns the terminal; `nil`
+    /// discards them.
     package var outputLog: String?
     /// Records what the console sees of the broker that it starts on.
     package var recording: RecordingWriter?
     /// Called after the terminal is restored, with each warning that came too late to be shown on the screen.
     package var tellAfterwards: @Sendable (String) -> Void = { _ in }
 
-    /// The action log has no default, because it is in the user's home directory.
+    /// `actionLog` has no default, so that no caller writes to the user's home directory by accident.
     package init(actionLog: ActionLog, panel: PanelID = .overview, outputLog: String? = nil) {
         self.actionLog = actionLog
         self.panel = panel

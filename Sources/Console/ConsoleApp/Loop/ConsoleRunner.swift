@@ -63,7 +63,8 @@ package struct ConsoleRunner {
 }
 
 extension ConsoleRunner {
-    /// The event that reports moves of earlier consoles that were killed; nil if there are none.
+    /// The event that reports moves which were interrupted because an earlier console was killed; nil if there are
+    /// none.
     private func interruptedMoves() -> ConsoleEvent? {
         do {
             let moves = try options.actionLog.claimInterruptedMoves()
@@ -88,16 +89,16 @@ struct Session {
     let scratchDrills: (any DrillRunning)?
     var recorder: Recorder
     let workers = Workers()
-    /// The broker that has answered last after ``Effect/openContext(_:_:_:)``.
+    /// The broker that ``Effect/openContext(_:_:_:)`` opened most recently, kept until the console switches to it.
     var reached: ConsoleBroker?
     /// The context to which the state has asked to switch.
     var wantedContext: String?
-    /// The long changes that run. If cancelled, they end cleanly.
+    /// The tasks of the long-running changes, such as moves. Cancelling a task stops its change gracefully.
     var jobs: [Mutation.Job: Task<Void, Never>] = [:]
     /// Number of changes that were sent and have not ended.
     var pendingChanges = 0
     var hasQuit = false
-    /// Whether the monitor was asked for another page of queues, and has sent no state since.
+    /// Whether another page of queues was requested from the monitor, and the monitor has not sent a new state yet.
     var awaitsPage = false
     /// The preferences as they were last saved; nil while they have not changed since.
     var savedPreferences: Preferences?

@@ -7,17 +7,17 @@ package import WarrenPanelKit
 /// What a console starts with.
 @dynamicMemberLookup
 package struct ConsoleSettings: Sendable {
-    /// The part that panels can read.
+    /// The settings that panels can read. Dynamic member lookup also exposes them directly on this type.
     package var broker = BrokerSettings()
     /// Whether every change of the broker is refused.
     package var isReadOnly: Bool
-    /// A label beside the endpoint's name, such as "ephemeral"; untrusted text is safe.
+    /// A label beside the endpoint's name, such as "ephemeral". It is safe to pass untrusted text.
     package var label: String?
     /// The themes to choose from.
     package var themes: ThemeLibrary
     /// The first page of queues to request.
     package var queues: QueuePageRequest
-    /// The lock against changes of the endpoint; by default open, as for a broker on this machine.
+    /// The lock that protects the broker from changes. It is open by default, as it is for a local broker.
     package var lock = Lock.open
     /// How to notify the user of a new problem; nil for no notifications.
     package var notify: Notify?

@@ -10,11 +10,11 @@ package import WarrenTerminal
 
 /// The whole state of the console at one moment. A pure value: ``update(_:at:)`` changes it, ``render(_:)`` draws it.
 package struct ConsoleState: PanelContext {
-    /// What it was started with, and the contexts that were added since.
+    /// The settings that the console was started with, plus any contexts that were added since.
     @Indirect var settings: ConsoleSettings
     /// What the monitor knows.
     @Indirect package var monitor: MonitorState
-    /// The monitor's time.
+    /// The current time on the monitor's clock.
     package internal(set) var now: Duration = .zero
     /// The terminal's size.
     package internal(set) var size: Size { didSet { panelSize = ChromeLayout(size).panel.size } }
@@ -25,7 +25,7 @@ package struct ConsoleState: PanelContext {
     /// The colours in use.
     @Indirect var theme: Theme
 
-    /// The choices that the next console starts with.
+    /// The user's preferences, such as the theme and sort orders, which are saved for the next run.
     @Indirect var preferences = Preferences()
 
     /// What the terminal can draw besides letters.
@@ -35,10 +35,10 @@ package struct ConsoleState: PanelContext {
     package var isSnapshot = false
     /// Decides whether changes are allowed.
     @Indirect package var writeGuard: WriteGuard
-    /// The page of queues to ask for. Its vhost is that of every list.
+    /// The page of queues to request. The vhost of this request also applies to all other lists.
     package var pageRequest: QueuePageRequest
     private var lists: [PanelID: ObjectList] = [:]
-    /// The own state of each panel that has one.
+    /// The state of each panel, keyed by the panel's type.
     private var panels: [ObjectIdentifier: any Panel] = [:]
     package var dialog: (any Dialog)? { didSet { if dialog == nil { dialogPage = 0 } } }
     /// Which page of a long dialog is shown.
@@ -46,14 +46,14 @@ package struct ConsoleState: PanelContext {
     @Indirect var formPreview: FormPreview?
     /// When the user last pressed a key, clicked, or came back from the editor.
     package var inputAt: Duration = .zero
-    /// The last form whose change was not accepted yet.
+    /// The most recently submitted form, kept until the broker accepts its change.
     @Indirect var sentForm: SentForm?
     /// When ctrl-c was pressed; nil if another key followed.
     var interruptedAt: Duration?
     package var status: StatusMessage? { didSet { statusAt = now } }
     /// When the status message appeared.
     private(set) var statusAt: Duration = .zero
-    /// Several changes that run one after the other.
+    /// The bulk change in progress, whose steps are sent one at a time; nil if there is none.
     @Indirect var bulkRun: BulkRun?
     /// The changes that were sent and not answered, the oldest first.
     var unknownResults: [UnknownResult] = []
@@ -63,7 +63,7 @@ package struct ConsoleState: PanelContext {
     var undoable: [Undo] = []
     /// The other brokers that are open.
     @Indirect var others = OtherBrokers()
-    /// The context that the user waits for; meanwhile keys do nothing.
+    /// The context that is being opened. Other actions are unavailable until it has opened.
     @Indirect var opening: ContextOpening?
     /// Notifies the user of new problems. Nil if notifications are off, and while another broker is on the screen.
     @Indirect var bell: Bell?
@@ -80,16 +80,16 @@ package struct ConsoleState: PanelContext {
     var chosenSpan: ChartSpan?
     /// Whether tables keep all their columns and are scrolled sideways.
     var showsAllColumns = false
-    /// Earlier states of the monitor, to look back.
+    /// Earlier states of the monitor, so that the user can go back in time.
     @Indirect var past = StateHistory()
     /// Nil unless the console plays a recording.
     var playback: Playback?
     @Indirect var follower = ScreenFollower()
-    /// When the selection last moved; the detail is requested once the selection rests.
+    /// When the selection last moved. The selected object's details are requested once it has stopped moving.
     var selectedAt: Duration = .zero
     private var lastTicket = 0
 
-    /// Creates the state of a console before the first answer.
+    /// Creates the initial state of a console.
     package init(settings: ConsoleSettings, monitor: MonitorState, size: Size, panel: PanelID = .overview) {
         self.settings = settings
         var writeGuard = WriteGuard(isReadOnly: settings.isReadOnly, lock: settings.lock)
@@ -113,7 +113,7 @@ package struct ConsoleState: PanelContext {
             ?? settings.welcome?.status(self)
     }
 
-    /// Where the keys apply now.
+    /// The view whose key bindings are active: the open panel, or the detail view of an object in it.
     var keyScope: KeyScope { list.opened == nil ? .panel(panel) : .detail(panel) }
 
     /// The list of a panel; empty for a panel that is not a list.

@@ -9,7 +9,7 @@ enum Editor {
     /// One week, which is effectively no limit.
     private static let timeLimit = Duration.seconds(7 * 86_400)
 
-    /// Lets the user edit a text in a file that only they can read. Blocks until the editor has ended.
+    /// Lets the user edit `text` in a private temporary file. Blocks until the editor exits.
     static func edit(_ text: [UInt8], isJSON: Bool) -> Result<[UInt8], Failure> {
         let folder = FileManager.default.temporaryDirectory.appending(path: "warren-\(UUID().uuidString)")
         let file = folder.appending(path: isJSON ? "body.json" : "body.txt")

@@ -3,17 +3,19 @@ import WarrenConsoleKit
 import WarrenMonitor
 import WarrenPanelKit
 
-/// Something that the pure part of the console requests and the runner does.
+/// A side effect that ``ConsoleState/update(_:at:)`` requests and the runner performs. The runner reports any result as
+/// an event.
 indirect enum Effect: Hashable, Sendable {
     /// Send this command to the monitor.
     case monitor(MonitorCommand)
-    /// Read the object of a change again, for the confirmation; answer with ``ConsoleEvent/reread(_:_:)``.
+    /// Fetch the current state of the object to be changed, for the confirmation dialog; answer with
+    /// ``ConsoleEvent/reread(_:_:)``.
     case reread(Ticket, Mutation)
     /// Log the change, make it, and log its result; answer with ``ConsoleEvent/performed(_:_:)``.
     case perform(Mutation)
-    /// Ask the broker whether a change without a result was made; answer with ``ConsoleEvent/verified(_:isDone:)``.
+    /// Check whether a change that got no response took effect; answer with ``ConsoleEvent/verified(_:isDone:)``.
     case verify(Mutation)
-    /// End a long change cleanly; it answers with ``ConsoleEvent/performed(_:_:)``.
+    /// Cancel a long-running change cleanly. The change then reports ``ConsoleEvent/performed(_:_:)`` as usual.
     case stop(Mutation.Job)
     /// Begin the work that a panel asks for; answer with ``ConsoleEvent/news(_:)``.
     case request(AnyRequest)
@@ -22,9 +24,9 @@ indirect enum Effect: Hashable, Sendable {
     case copy(String)
     /// Give the terminal to the user's editor with this text; answer with ``ConsoleEvent/edited(_:)``.
     case edit([UInt8], isJSON: Bool)
-    /// Write this table to a new file in the working directory; answer in the same way.
+    /// Write this table to a new file in the working directory; answer as for `copy`.
     case export(TableExport)
-    /// Write the console's recent history to a new file; answer in the same way.
+    /// Write the console's recent history to a new file; answer as for `copy`.
     case save(SavePast)
     /// Open this context and wait until it answers; answer with ``ConsoleEvent/contextOpened(_:_:)``.
     case openContext(Ticket, String, Login?)
@@ -40,7 +42,7 @@ indirect enum Effect: Hashable, Sendable {
     case quit
 }
 
-/// A request of any type, as a part of an effect that tests can compare.
+/// A type-erased `PanelRequest`. It keeps ``Effect`` hashable, so that tests can compare effects.
 struct AnyRequest: Hashable, Sendable {
     let base: any PanelRequest
 

@@ -49,10 +49,11 @@ extension PanelID {
 
     var listing: Listing? { list?.listing }
 
-    /// What the monitor polls while the panel is open. Several panels show the queues too.
+    /// What the monitor polls while the panel is open. The queues are always included, because several panels show
+    /// them.
     var resources: Set<Resource> { type.polls.union([.queues]) }
 
-    /// Whether a recording has its data.
+    /// Whether recordings contain this panel's data, so that the panel is available in a replay.
     var isRecorded: Bool {
         [.overview, .queues, .exchanges, .connections, .channels, .nodes, .failover, .diagnosis, .events].contains(self)
     }

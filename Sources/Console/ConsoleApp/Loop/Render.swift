@@ -13,7 +13,8 @@ extension ConsoleState {
             return canvas.frame
         }
         draw(panel, in: panelArea(on: size), &canvas)
-        // Drawn after the panel, because on a low screen a long status message covers the end of the panel.
+        // Draw the header and footer after the panel, because on a short screen a long status message must cover the
+        // bottom of the panel.
         Chrome.draw(self, &canvas)
         (dialog as? any ConsoleDialog)?.draw(self, &canvas)
         (dialog as? any PanelDialog)?.draw(self, &canvas)
@@ -31,20 +32,21 @@ extension ConsoleState {
 
     package var coveredRows: Int { ChromeLayout(size).panel.rows - panelArea(on: size).rows }
 
-    /// Draws any panel into any area. The panel sees a state in which it is the open one, and has that size.
+    /// Draws any panel into any area. The panel gets a copy of the state in which it is the open panel and has the size
+    /// of `area`.
     func draw(_ panel: PanelID, in area: Rect, _ canvas: inout Canvas) {
         guard area.rows > 0 else { return }
-        var seen = self
-        seen.panelSize = area.size
+        var panelState = self
+        panelState.panelSize = area.size
         if panel != self.panel {
-            seen.panel = panel
-            seen.dialog = nil
-            seen.updateList(of: panel)
+            panelState.panel = panel
+            panelState.dialog = nil
+            panelState.updateList(of: panel)
         }
-        canvas.draw(in: area) { panel.type.draw(seen, &$0) }
+        canvas.draw(in: area) { panel.type.draw(panelState, &$0) }
     }
 
-    /// Whether the screen is too small for anything but that message.
+    /// Whether the screen is so small that only "terminal too small" is drawn.
     var isTooSmall: Bool { ChromeLayout.smallest.isLarger(than: size) }
 
     /// Draws this state at the terminal's current size.

@@ -14,31 +14,34 @@ struct ScreenFollower: Sendable {
     private var detail: DetailTarget?
     private var focus = Focus()
 
-    /// The commands for all that has changed since the last call.
+    /// Returns the monitor commands for whatever has changed on the screen since the last call.
     mutating func follow(_ state: ConsoleState) -> [MonitorCommand] {
         var commands: [MonitorCommand] = []
-        let wanted = state.dialog?.resources ?? []
-        if wanted != dialogResources, !wanted.symmetricDifference(dialogResources).isSubset(of: state.panel.resources) {
-            commands.append(.show(state.panel.resources.union(wanted)))
+        let neededResources = state.dialog?.resources ?? []
+        if neededResources != dialogResources,
+            !neededResources.symmetricDifference(dialogResources).isSubset(of: state.panel.resources)
+        {
+            commands.append(.show(state.panel.resources.union(neededResources)))
         }
         let detailed = state.isSelectionResting ? state.panel.list?.detailed(state) : nil
         let opened = detailed.flatMap { state.panel.list?.request($0, state) }
         if opened != detail { commands.append(.open(opened)) }
         // A changed filter is sent immediately. Changed rows and charts are sent once the selection stops moving.
-        var shown = focus
-        shown.filter = state.monitor.hasManyQueues ? queueFilter(state) : nil
+        var newFocus = focus
+        newFocus.filter = state.monitor.hasManyQueues ? queueFilter(state) : nil
         if state.past.shownTime == nil, state.isSelectionResting {
-            shown.rows = state.monitor.counted == nil ? [] : state.queuesToRead
-            shown.chart = state.monitor.capabilities?.keepsHistory == true ? state.openChart : nil
+            newFocus.rows = state.monitor.counted == nil ? [] : state.queuesToRead
+            newFocus.chart = state.monitor.capabilities?.keepsHistory == true ? state.openChart : nil
         }
-        if shown != focus { commands.append(.focus(shown)) }
-        dialogResources = wanted
+        if newFocus != focus { commands.append(.focus(newFocus)) }
+        dialogResources = neededResources
         detail = opened
-        focus = shown
+        focus = newFocus
         return commands
     }
 
-    /// The filter of the queues, also while it is typed; nil in other panels, which show totals of all queues.
+    /// The filter of the queue list, including one that is still being typed. Nil in other panels, because they show
+    /// totals of all queues.
     private func queueFilter(_ state: ConsoleState) -> QueueFilter? {
         guard state.panel == .queues else { return nil }
         // A filter that only the broker can apply waits for Enter, because that request is expensive.
@@ -61,8 +64,8 @@ extension ConsoleState {
     /// The object whose charts are on the screen.
     fileprivate var openChart: ChartSubject? {
         if panel == .overview { return .overview }
-        // The small charts under a list are filled by regular polling. They are not worth a request for each selected
-        // row.
+        // Regular polling fills the small charts under a list, so selecting a row is not worth a request. Only the
+        // large preview of a queue gets one.
         let hasPreview = panel == .queues && isTall
         guard let ref = list.opened ?? (hasPreview ? list.selection : nil) else { return nil }
         let subject = charts(of: ref).first?.subject
@@ -71,7 +74,7 @@ extension ConsoleState {
 }
 
 extension QueueFilter {
-    /// The filter of a text; nil if every queue passes.
+    /// Parses a typed filter; nil if the filter lets every queue pass.
     fileprivate init?(_ text: String) {
         let filter = Filter<QueueInfo>(unchecked: text)
         guard !filter.isEmpty else { return nil }

@@ -14,10 +14,10 @@ package struct Snapshot: Sendable {
     package static let defaultTimeout = Duration.seconds(15)
 
     let state: ConsoleState
-    /// The panel as text, lines without blanks at their ends.
+    /// The panel as text, without trailing spaces.
     package let text: String
 
-    /// What the monitor knew.
+    /// The state of the broker when the snapshot was taken.
     package var monitor: MonitorState { state.monitor }
 
     /// The objects that the panel shows, as JSON.
@@ -31,7 +31,7 @@ package struct Snapshot: Sendable {
     /// The rows of a list as a plain table, with whole names.
     package var table: [String] { state.table(of: state.list).plainLines(state.list.rows) }
 
-    /// What the list lacks; nil if it is complete.
+    /// A note that says which objects are missing from the list; nil if the list is complete.
     package var gap: String? {
         guard let scope = state.panel.listing?.scope(state), !scope.isWhole else {
             return state.monitor.hidden(from: state.panel)
@@ -56,7 +56,8 @@ package struct Snapshot: Sendable {
         package let description: String
     }
 
-    /// The same snapshot with the pages of its list that the panel has not loaded, which are read from `endpoint`.
+    /// Returns this snapshot with its list completed. If the panel loaded only a part of the list, all pages are read
+    /// from `endpoint`.
     package func withAllPages(from endpoint: any Inspecting) async throws(EndpointError) -> Snapshot {
         var state = state
         let vhost = state.pageRequest.vhost
@@ -117,7 +118,7 @@ package struct Snapshot: Sendable {
     ) async throws(EndpointError) -> Snapshot {
         let (states, publish) = AsyncStream.makeStream(of: MonitorState.self)
         let visible = panel.resources
-        // One page with all figures, because there is no later refresh that would fill them in.
+        // Request a single page with all its statistics, because there is no later refresh that would fill them in.
         let client = PollingClient(
             endpoints: endpoints, visible: visible, queues: settings.queues, countsQueues: false, asksNodes: false,
             diagnosis: diagnoses ? settings.diagnosis : nil
@@ -140,8 +141,8 @@ package struct Snapshot: Sendable {
             case .unreachable(let error), .refused(let error): throw error
             case .connecting, .live, .stale: break
             }
-            // Examining every suspect takes long on a large broker. After a third of the timeout, a partial verdict is
-            // enough, and the text says how many suspects are left.
+            // Diagnosing every suspicious object takes a long time on a large broker. After a third of the timeout,
+            // accept a partial diagnosis; the output says how many objects were not examined.
             let hasWaitedEnough = client.now - start >= timeout / 3
             let acceptsPartialVerdict = hasWaitedEnough && !state.problems.notChecked.contains(.notRead)
             let hasVerdict = !diagnoses || state.problems.hasLooked || acceptsPartialVerdict

@@ -9,7 +9,7 @@ struct TerminalSession {
     let screen: Screen
     let mailbox: Mailbox<ConsoleEvent>
 
-    /// The event for an input. The caller handles a signal to end.
+    /// Converts terminal input to a console event. The caller must handle `.terminate` itself.
     func event(for input: InputEvent) -> ConsoleEvent {
         switch input {
         case .key(let key): .key(key)
@@ -21,7 +21,7 @@ struct TerminalSession {
         }
     }
 
-    /// Carries out an effect if it is one of these.
+    /// Carries out an effect that needs no broker, and ignores any other effect.
     func run(_ effect: Effect) {
         switch effect {
         case .copy(let text): copy(text)
@@ -53,11 +53,11 @@ struct TerminalSession {
         }
     }
 
-    /// Copies a text to the clipboard, and posts what became of the text.
+    /// Copies a text to the clipboard, and posts an event that says whether that worked.
     private func copy(_ text: String) {
         let mailbox = mailbox
         let environment = ProcessInfo.processInfo.environment
-        // By default tmux drops a program's request to the terminal, so tmux itself is asked.
+        // By default, tmux blocks the escape sequence that sets the clipboard, so ask tmux itself to copy the text.
         if environment["TMUX"]?.isEmpty == false {
             Task { mailbox.post(await Self.copyThroughTmux(text)) }
             return

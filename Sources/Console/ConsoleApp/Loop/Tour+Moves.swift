@@ -29,7 +29,8 @@ extension Tour.Step {
         let browserAction: Action = hasMarks ? .moveMessages : .markMessages
         let action = isBrowsing(state) ? browserAction : self.action
         if let dialog = state.dialog {
-            // The tour must not confirm a change of another object.
+            // Guide the user through the dialog only if it belongs to this step's action and object. Otherwise the tour
+            // could lead them to confirm the wrong change.
             return state.lastAction == action && isAimed(state) ? move(in: dialog) : "press esc"
         }
         if state.past.shownTime != nil || state.monitor.isPaused { return press(.pause) }
@@ -39,7 +40,7 @@ extension Tour.Step {
         if state.feed?.isActive == true, state.feed?.sendBack != nil { return "wait" }
         if self == .restart, state.monitor.deadNode == nil { return "watch it catch up" }
         if state.tour?.awaitsEffect(of: action, at: state.now) == true { return "wait" }
-        // Neither a move nor a purge gets the messages that the browser holds.
+        // Messages that the message browser holds can be neither moved nor purged, so stop the browser first.
         if let feed = state.feed, feed.isActive, feed.isQueue, state.panel != .messages,
             isTarget(.queue(feed.order.target), state)
         {
@@ -67,7 +68,7 @@ extension Tour.Step {
         }
     }
 
-    /// The panel that always offers the action.
+    /// The panel in which this step's action is always available.
     private var panel: PanelID {
         switch self {
         case .purge, .sendBack: .queues
@@ -77,7 +78,7 @@ extension Tour.Step {
         }
     }
 
-    /// Whether the action would hit the right object now.
+    /// Whether this step's action would apply to the step's object if the user ran it now.
     private func isAimed(_ state: ConsoleState) -> Bool {
         if self == .crash { return true }
         if self == .restart, state.panel == .failover { return true }
@@ -86,7 +87,8 @@ extension Tour.Step {
         return isTarget(target, state)
     }
 
-    /// Whether the browser shows the dead letters, which it can send back itself.
+    /// Whether this is the `sendBack` step and the message browser is showing the dead letters, so that the user can
+    /// send them back from there.
     private func isBrowsing(_ state: ConsoleState) -> Bool {
         guard self == .sendBack, state.panel == .messages, let feed = state.feed else { return false }
         return feed.isActive && feed.isQueue && feed.order.target == Tour.deadLetters
@@ -143,8 +145,8 @@ extension Tour.Step {
         {
             return form.focus == form.cancel ? "press tab" : "press enter"
         }
-        // If the kind of target is already right, some other field is wrong. Starting a new form is then the quickest
-        // fix.
+        // The form would not send the messages back to their origin. If that is not just because of the target type,
+        // the quickest fix is to cancel and start a new form.
         guard form.fields[.target].text.isEmpty, form.fields[.targetType].chosen(Form.TargetType.self) != .origin else {
             return "press esc"
         }

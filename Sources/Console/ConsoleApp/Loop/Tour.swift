@@ -8,7 +8,7 @@ import WarrenPanelKit
 
 /// The guided tour of the demo: one line that names a goal and the next key.
 ///
-/// A step is done when the broker has done it, in any order and by any keys.
+/// A step counts as done once its effect shows on the broker, whatever order and keys the user chose.
 struct Tour: Sendable {
     enum Step: CaseIterable, Sendable { case crash, restart, free, purge, sendBack, bind }
 
@@ -24,24 +24,26 @@ struct Tour: Sendable {
     private static let effectTime: Duration = .seconds(4)
 
     private var done: Set<Step> = []
-    /// The step whose object the tour has selected.
+    /// The last step for which the tour selected a row. The tour does that only once for each step.
     private var aimed: Step?
     private var lastChange: (action: Action?, at: Duration)?
 
-    /// The steps that are possible: a read-only console changes nothing, and a broker of one node cannot lose one.
+    /// The steps that are possible. A read-only console has none, and a single-node broker skips the crash and the
+    /// restart.
     static func steps(_ state: ConsoleState) -> [Step] {
         guard !state.settings.isReadOnly else { return [] }
         if state.liveMonitor.canLoseNode { return Step.allCases }
         return Step.allCases.filter { $0 != .crash && $0 != .restart }
     }
 
-    /// The step to do now; nil at the end. A node that is down comes first, because its queues cannot be repaired.
+    /// The current step; nil when the tour is done. Restarting a crashed node comes first, because its queues cannot be
+    /// repaired while it is down.
     func step(_ state: ConsoleState) -> Step? {
         let open = Self.steps(state).filter { !done.contains($0) }
         return open.contains(.restart) && done.contains(.crash) ? .restart : open.first
     }
 
-    /// Takes note of a change that the broker has made.
+    /// Marks a step as done if this successful change completes it.
     mutating func observe(_ mutation: Mutation, _ result: MutationResult, by action: Action?, at now: Duration) {
         lastChange = (action, now)
         if case .binding(let binding)? = mutation.evidence, binding.sourceID == Self.unbound.exchange {
@@ -62,15 +64,15 @@ struct Tour: Sendable {
         lastChange.map { $0.action == action && now - $0.at < Self.effectTime } ?? false
     }
 
-    /// The row of the step's object, the first time that the open list contains it. After that, the tour leaves the
-    /// selection to the user.
+    /// The row to select for the current step. It is returned only once, when the open list first contains the step's
+    /// object. After that, the tour leaves the selection to the user.
     mutating func rowToSelect(_ state: ConsoleState) -> Int? {
         guard let step = step(state), step != aimed, state.dialog == nil, let row = step.row(state) else { return nil }
         aimed = step
         return row
     }
 
-    /// Takes note of the broker's state.
+    /// Marks the steps as done whose goal shows in the broker's state.
     mutating func observe(_ state: ConsoleState) {
         let monitor = state.liveMonitor
         if monitor.deadNode != nil {
@@ -82,7 +84,7 @@ struct Tour: Sendable {
         guard let page = monitor.queues.value else { return }
         func queue(_ id: QueueID) -> QueueInfo? { page.items.first { $0.id == id } }
         if queue(Self.stuck)?.messageStats?.ack?.value ?? 0 > 0 { done.insert(.free) }
-        // The user has purged or deleted the dead letters, so none can be sent back.
+        // Skip the step if the user has purged or deleted the dead letters, because none are left to send back.
         let isGone = queue(Self.deadLetters).map { $0.messages == 0 } ?? (page.items.count == page.totalCount)
         if isGone, step(state) == .sendBack { done.insert(.sendBack) }
     }
@@ -101,10 +103,11 @@ struct Tour: Sendable {
 extension MonitorState {
     fileprivate var canLoseNode: Bool { injectsFaults && cluster.nodes.count > 1 }
 
-    /// The faults are unknown for a moment after the monitor has turned to another node.
+    /// Whether every node is serving. This is false while the injected faults are unknown, as they briefly are after
+    /// the monitor has switched to another node.
     fileprivate var hasAllNodes: Bool { faults.value != nil && cluster.nodes.allSatisfy(\.isServing) }
 
-    /// A node that is down or paused. A node that is unreachable for a moment does not concern the tour.
+    /// The first node that is crashed, down or paused. A node that is merely unreachable does not count.
     var deadNode: String? { cluster.nodes.first { [.crashed, .paused, .down].contains($0.state) }?.name }
 }
 
@@ -114,7 +117,7 @@ extension ConsoleState {
 
     /// The status message, until it expires.
     var shownStatus: StatusMessage? {
-        // The border of a list has room only for the beginning of this error.
+        // Show a filter error here too, because the border of the list has room only for its beginning.
         if typedFilter != nil, let error = list.filterError { return StatusMessage(outcome: .failed, text: error) }
 
         return statusLifetime.map { now - statusAt >= $0 } == true ? nil : status
@@ -123,7 +126,7 @@ extension ConsoleState {
     /// How long the status message is shown; nil if it is about something that is still going on.
     private var statusLifetime: Duration? {
         guard let status, status.outcome != .pending else { return nil }
-        // With a tour, the message takes a line from the panel.
+        // During the tour, the message takes a row away from the panel, so it expires sooner.
         guard tour == nil else { return Self.statusTime }
         return showsWelcome || !unknownResults.isEmpty ? nil : status.lifetime
     }

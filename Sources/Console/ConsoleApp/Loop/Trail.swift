@@ -1,6 +1,6 @@
 import WarrenPanelKit
 
-/// The panels through which the user has come to the open one.
+/// The navigation history: the panels that the user passed through to reach the open panel.
 struct Trail: Sendable {
     /// The panel that was open before this one.
     private(set) var last: PanelID?

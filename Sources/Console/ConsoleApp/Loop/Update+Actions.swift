@@ -45,7 +45,7 @@ extension ConsoleState {
         return request
     }
 
-    /// Holds the selected row at its line, or lets it move with the others.
+    /// Toggles whether the selected row stays on the same screen line when the list is reordered.
     mutating func toggleFollowing() {
         list.keepSelection()
         list.window.keepsRowInPlace.toggle()
@@ -69,7 +69,7 @@ extension ConsoleState {
         return [.monitor(.list(wantedQueues))]
     }
 
-    /// Opens the dialog that confirms a change, and reads the object of the change again.
+    /// Opens the dialog that confirms a change, and requests the current state of the object to be changed.
     mutating func confirm(_ mutation: Mutation, followsForm: Bool = false) -> [Effect] {
         let ticket = nextTicket()
         dialog = ConfirmDialog(mutation, followsForm: followsForm, at: now, ticket: ticket)
@@ -140,11 +140,11 @@ extension ConsoleState {
         return []
     }
 
-    /// Ends the console's own work, so that no further step of a bulk change is sent. Returns the name of the probe
-    /// that is still running, if any.
+    /// Prepares for exit by stopping any bulk change, so that no further step is sent. Returns the name of the confirm
+    /// probe if one is still running.
     mutating func end() -> QueueID? {
         stopBulk()
-        // The screen may show the past, before the probe was started.
+        // Use the live state, because the screen may show a time before the probe was started.
         let probe = liveMonitor.probe
         return probe?.hasEnded == false ? probe?.name : nil
     }

@@ -2,20 +2,23 @@ import WarrenPanelKit
 import WarrenQueuePanels
 
 extension ConsoleState {
-    /// The work of all panels, the most important first.
+    /// The background work of all panels. Work that stops on a switch to another broker is less important, so it comes
+    /// last.
     var activities: [Activity] {
         let all = PanelID.inBackground.compactMap { $0.activity(self) }
         return all.filter { !$0.stopsOnSwitch } + all.filter(\.stopsOnSwitch)
     }
 
-    /// The one line of progress on the screen. Work that goes on in every context comes first.
+    /// The progress line. The screen has room for only one, so work that continues across context switches takes
+    /// precedence.
     var activityLine: String? {
         let activities = activities
         return activities.first { $0.lineElsewhere != nil }?.line ?? others.activity
             ?? activities.compactMap(\.line).first ?? MessagesPanel.reminder(self)
     }
 
-    /// Stops the work of the open panel, or else the most important work, or else the wait for an unknown result.
+    /// Stops the open panel's background work or, if it has none, the most important work of another panel. If nothing
+    /// is running, stops waiting for changes whose result is unknown.
     mutating func stopActivity() -> [Effect] {
         if let activity = (panel.type as? any BackgroundPanel.Type)?.activity(self) ?? activities.first {
             return apply(activity.stop)

@@ -21,16 +21,16 @@ extension ConsoleState {
         return table
     }
 
-    /// The columns of the open list on the screen.
+    /// The positions and widths of the open list's columns on the screen.
     var tableLayout: TableLayout { table(of: list).layout(width: listLayout.table.columns) }
 
     /// The order that the user has chosen for the open list.
     var wantedOrder: ListOrder? { panel.listing?.arranger.wantedOrder(self) }
 
-    /// The column of that order; nil if no column shows its key.
+    /// The column that the open list is sorted by; nil if no column shows the sort key.
     var sortColumn: Int? { wantedOrder.flatMap { panel.listing?.sortKeys[$0.key].column } }
 
-    /// Sorts by the next column at the left or at the right.
+    /// Sorts by the next sortable column to the left (`step` is -1) or to the right (`step` is 1).
     mutating func sort(towards step: Int) -> [Effect] {
         let shown = tableLayout.places.map(\.index).filter { sortKey(of: $0) != nil }
         guard !shown.isEmpty else { return [] }
@@ -43,8 +43,8 @@ extension ConsoleState {
 
     private func sortKey(of column: Int) -> Int? { panel.listing?.sortKeys.firstIndex { $0.column == column } }
 
-    /// Sorts by a key, or reverses the order if it is the current key. Numbers begin with the largest, texts in
-    /// alphabetical order.
+    /// Sorts by a key, or reverses the order if it is already the sort key. At first, numbers are sorted in descending
+    /// order and text in ascending order.
     mutating func sort(byKey key: Int) -> [Effect] {
         guard let listing = panel.listing else { return [] }
         let isNumber = listing.sortKeys[key].column.map { listing.columns[$0].kind != .text } ?? false

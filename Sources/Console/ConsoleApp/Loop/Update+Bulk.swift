@@ -6,7 +6,7 @@ package import WarrenPanelKit
 import WarrenQueuePanels
 import WarrenTerminal
 
-/// Several changes at once: those of all marked rows, and the steps of an undo.
+/// Bulk changes: applying an action to all marked rows, or running the steps of an undo.
 extension ConsoleState {
 
     /// Opens the confirmation of a bulk change. This is refused while another one is running, because a second run
@@ -21,17 +21,19 @@ extension ConsoleState {
             "\(question.button.lowercased()): wait, \(run.verb) is still at \(run.done) of \(run.total)\(stop)")
     }
 
-    /// Reads the side effects for the open bulk confirmation, once for each state of its switch.
+    /// Requests the side effects of the changes in the open bulk dialog. This happens when the dialog opens, and again
+    /// whenever "keep a copy" is toggled.
     mutating func settleBulkDialog() -> [Effect] {
         guard var question = dialog as? BulkDialog, question.ticket == nil, case .pending = question.lookup,
-            var all = question.mutations.first
+            var combined = question.mutations.first
         else { return [] }
         let ticket = nextTicket()
         question.ticket = ticket
-        all.changes = question.mutations.flatMap(\.changes)
-        all.readBlastRadius = { _, effects in BlastRadius { _ in effects.planDetails } }
+        // Merge the changes into one mutation, so that a single request reads all their side effects.
+        combined.changes = question.mutations.flatMap(\.changes)
+        combined.readBlastRadius = { _, effects in BlastRadius { _ in effects.planDetails } }
         dialog = question
-        return [.reread(ticket, all)]
+        return [.reread(ticket, combined)]
     }
 
     /// Asks for confirmation to undo the last change that can be undone.
@@ -61,7 +63,7 @@ extension ConsoleState {
             return [.monitor(.refresh)]
         }
         list.clearMarks()
-        // Otherwise the undo key would now bring back something older, as if it were the last change.
+        // Clear the undo history, because otherwise the undo key would revert an older change as if it were this one.
         if bulk.keepsCopies { undoable = [] }
         bulkRun = BulkRun(bulk.mutations, verb: verb, undo: bulk.undo)
         return nextOfBulk()
@@ -91,7 +93,8 @@ extension ConsoleState {
     /// Stops purges and deletions after a long pause, because the computer slept or the user suspended the console. The
     /// remaining queues may have filled up in the meantime.
     mutating func stopBulk(afterPause pause: Duration) {
-        // An undo destroys nothing, and a queue without its bindings would get no messages: let it finish.
+        // Let an undo finish: it destroys nothing, and stopping halfway could leave a restored queue without its
+        // bindings.
         guard pause > BlastRadius.maxAge, hasWaitingBulk, bulkRun?.undo == nil else { return }
         stopBulk(because: "the console was suspended for \(Figures.age(pause))")
     }
@@ -118,7 +121,8 @@ extension BulkDialog: ConsoleDialog {
         let objectLines = objects.flatMap { DialogLine.wrap($0, .dim, width) }
         lines += objectLines
         if let typingReason {
-            // The request goes near the top, where a long plan or a long list of objects cannot push it off the screen.
+            // The instruction to type the number goes near the top, where a long plan or a long list of objects cannot
+            // push it off the screen.
             let sentenceLines = lines.count - objectLines.count
             let place = sentenceLines > Self.maxLinesAboveRequest ? 0 : sentenceLines
             let text = "\(typingReason): type \(mutations.count), the number of queues, to confirm."

@@ -17,12 +17,13 @@ extension ConsoleState {
         dialog = form
     }
 
-    /// Sends the change of a filled form, after a question if it has side effects.
+    /// Sends the change of a submitted form. If it may have side effects that the form did not preview, they are
+    /// checked first, and the user may have to confirm them.
     fileprivate mutating func submit(_ mutation: Mutation, of form: Form) -> [Effect] {
         let isChecked = SideEffects.areRuledOut(for: mutation.changes) || hasPreviewed(mutation, in: form)
         let effects = isChecked ? send(mutation) : confirm(mutation, followsForm: true)
-        // If there are no effects, the console itself refused the change, for example because the endpoint is locked
-        // again.
+        // An empty `effects` means that the console itself refused the change, for example because the endpoint is
+        // locked again.
         sentForm = SentForm(form: form.refused(effects.isEmpty ? status?.text : nil, at: now), mutation: mutation)
         return effects
     }

@@ -19,11 +19,11 @@ extension ConsoleState {
         let end = monitor.wallClock + viewedAt / .seconds(1)
         let clock = clock
         // Problems that predate the console get no mark, because their real start is unknown.
-        let older = Set(verdict.alarms.flatMap(\.problems).filter { !$0.isBeginKnown }.map(\.title))
+        let preexistingTitles = Set(verdict.alarms.flatMap(\.problems).filter { !$0.isBeginKnown }.map(\.title))
         let events = eventHistory.events.filter { event in
             let isInSpan = end - event.time < span.length / .seconds(1) && event.time <= end
             guard isInSpan, event.kind != .console, event.level != .good else { return false }
-            if event.kind == .problem, older.contains(event.subject) { return false }
+            if event.kind == .problem, preexistingTitles.contains(event.subject) { return false }
             return subject == nil || event.subject == subject || [.node, .alarm].contains(event.kind)
         }
         let marks = events.map { event -> TimeAxis.Mark in
@@ -41,7 +41,8 @@ extension ConsoleState {
         }
     }
 
-    /// Stores a new state of the monitor. If an earlier state is on the screen, it stays there.
+    /// Stores a new state of the monitor. If the user is viewing an earlier state, the screen keeps showing that
+    /// earlier state.
     mutating func receive(_ state: MonitorState) {
         let endpoint = liveMonitor.endpoint
         let before = monitor
@@ -65,7 +66,8 @@ extension ConsoleState {
         stand(at: state)
     }
 
-    /// Shows the state at a time, in seconds since 1970, or with `orLater` the next one. Returns whether there is one.
+    /// Shows the state at `time`, in seconds since 1970. With `orLater`, shows the first state at or after that time.
+    /// Returns false if the history does not cover the time.
     mutating func travel(to time: Double, orLater: Bool = false) -> Bool {
         past.close()
         let wanted = Duration(recorded: (time - monitor.wallClock) * 1_000)
@@ -81,7 +83,7 @@ extension ConsoleState {
         return true
     }
 
-    /// Shows the last state of this time of day, in seconds since midnight on the user's clock.
+    /// Shows the state at the most recent occurrence of a time of day, given in seconds since local midnight.
     mutating func travel(toTimeOfDay seconds: Int) {
         let offset = settings.utcOffset / .seconds(1)
         let latest = monitor.wallClock + (past.moments.last?.state.time ?? now) / .seconds(1)
@@ -99,7 +101,7 @@ extension ConsoleState {
         show(state)
     }
 
-    /// Puts another time on the screen.
+    /// Puts an earlier or later state of the monitor on the screen.
     mutating func show(_ state: MonitorState) {
         monitor = state
         updateRows()

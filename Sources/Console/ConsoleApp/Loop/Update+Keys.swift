@@ -3,7 +3,7 @@ import WarrenPanelKit
 import WarrenTerminal
 
 extension ConsoleState {
-    /// Handles a key: in the open dialog, else by its action.
+    /// Passes a key to the open dialog or, if there is none, performs the action that is bound to the key.
     mutating func press(_ key: Key) -> [Effect] {
         if isSecondInterrupt(key) { return [.quit] }
         sentForm?.isAwaited = false
@@ -50,7 +50,7 @@ extension ConsoleState {
 
     mutating func paste(_ text: String) {
         guard var dialog else { return status = .note("Paste ignored. Press / to filter or : for a command first.") }
-        // In a field of one line, text after a line end was meant for a shell.
+        // A single-line field takes only the first line, because any further lines were probably meant for a shell.
         let takesLines = (dialog as? Form)?.focused?.takesLines == true
         dialog.paste(takesLines ? text : String(text.prefix { !$0.isNewline }))
         self.dialog = dialog
@@ -59,14 +59,14 @@ extension ConsoleState {
 }
 
 extension ConsoleState {
-    /// Closes the dialog and lets the rows move again.
+    /// Closes the dialog and unfreezes the order of the rows.
     mutating func closeDialog() {
         dialog = nil
         updateRows()
     }
 
-    /// Closes the dialog and runs what the user has chosen in it. The choice is about the row that the user sees
-    /// selected, so the rows move only afterwards.
+    /// Closes the dialog and runs what the user has chosen in it. The rows are reordered only afterwards, so that the
+    /// choice applies to the row that the user saw selected.
     mutating func closeDialog(running choice: (inout ConsoleState) -> [Effect]) -> [Effect] {
         dialog = nil
         defer { updateRows() }

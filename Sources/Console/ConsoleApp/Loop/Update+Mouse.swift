@@ -3,8 +3,8 @@ import WarrenPanelKit
 import WarrenTerminal
 
 extension ConsoleState {
-    /// Handles the mouse: the wheel moves, a click selects a row, opens a tab, sorts by a column or presses a key of the
-    /// footer. Dialogs ignore every other click, so that an accidental one cannot confirm anything.
+    /// Handles the mouse: the wheel moves, a click selects a row, opens a tab, sorts by a column or presses a key of
+    /// the footer. Dialogs ignore every other click, so that an accidental one cannot confirm anything.
     mutating func use(_ mouse: MouseEvent) -> [Effect] {
         if mouse.button == .left, mouse.row == ChromeLayout(size).footer, !isTooSmall {
             return Footer(self, width: size.columns).key(at: mouse.column).map { press($0) } ?? []
@@ -27,7 +27,7 @@ extension ConsoleState {
         if let effects = click(column: column, row: row - chrome.panel.row, in: panel.type) { return effects }
         guard keyScope.isList else { return [] }
         let layout = listLayout
-        // The heads are line 0.
+        // Line 0 holds the column headers.
         let line = row - chrome.panel.row - layout.table.row
         if line == 0 { return tableLayout.index(at: column - layout.table.column).map { sort(byColumn: $0) } ?? [] }
         let index = list.top(height: layout.rowCount) + line - 1

@@ -3,7 +3,7 @@ import WarrenPanelKit
 
 /// Moving, opening, going back.
 extension ConsoleState {
-    /// The lines of the open detail in which the keys move.
+    /// The lines of the open detail view, through which the navigation keys move.
     var detailLines: [ObjectDetail.Line] { openDetail?.lines ?? [] }
 
     mutating func move(_ step: Action.Step) -> [Effect] {
@@ -18,6 +18,7 @@ extension ConsoleState {
     private mutating func moveInList(by step: Int) -> [Effect] {
         let before = list.selection
         let isAtEnd = step > 0 ? list.cursor >= list.rows.count - 1 : list.cursor == 0
+        // Moving past the first or last row requests the previous or next page, if there is one.
         if abs(step) == 1, isAtEnd, let request = panel.listing?.arranger.request(turning: step, self) {
             list.land(afterTurning: step)
             return requestPage(request)
@@ -38,7 +39,8 @@ extension ConsoleState {
 
     mutating func scrollColumns(_ step: Int) {
         let before = tableLayout.places.map(\.index)
-        // Scrolling past a column that had no room would change nothing on the screen.
+        // Keep scrolling until the visible columns change, because scrolling past a hidden column has no visible
+        // effect.
         for _ in list.listing?.columns ?? [] where tableLayout.places.map(\.index) == before {
             if step > 0 ? tableLayout.dropped == 0 : list.firstColumn == 0 { return }
             list.firstColumn += step
@@ -56,7 +58,7 @@ extension ConsoleState {
         return open(opens)
     }
 
-    /// Opens an object in its own panel; going back leads here again.
+    /// Opens an object in the panel for its type. Going back returns to the current panel.
     mutating func open(_ ref: ObjectRef) -> [Effect] {
         self[ref.panel].open(ref)
         return ref.panel == panel ? [] : show(ref.panel, by: .intoObject)

@@ -6,7 +6,8 @@ import WarrenPanelKit
 
 /// The only way in which a panel changes the console.
 extension ConsoleState {
-    /// Lets a panel change its own state, and carries out the effects that it returns. Nil if it returns nil.
+    /// Lets `body` change a panel's state, and applies the effects that it returns. Returns nil if `body` does, which
+    /// means that the panel did not handle the input.
     mutating func run<Own: Panel>(_: Own.Type, _ body: (inout Own, any PanelContext) -> [PanelEffect]?) -> [Effect]? {
         var own = self[Own.self]
         let effects = body(&own, self)
@@ -89,7 +90,7 @@ extension ConsoleState {
         return []
     }
 
-    /// Takes over the list of contexts after one was added.
+    /// Replaces the list of contexts after a context was added.
     mutating func know(_ contexts: [ContextLabel]) {
         guard contexts != settings.contexts else { return }
         settings.contexts = contexts

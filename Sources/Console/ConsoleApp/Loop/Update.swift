@@ -17,10 +17,11 @@ extension ConsoleState {
     static let restTime: Duration = .milliseconds(250)
     /// How often the ages on the screen are updated.
     static let ageStep: Duration = .milliseconds(500)
-    /// Short timers that a key or a status message starts have expired after this time.
+    /// After this much time, all the short timers that a key press or a status message starts have expired.
     private static let settlingTime: Duration = .seconds(6)
 
-    /// Slightly more than a second, so that a broker that answers every second causes no additional frames.
+    /// How often to redraw ages that are shown in seconds. It is slightly more than a second, so that no extra frames
+    /// are drawn if the broker answers every second anyway.
     private static let secondsTick: Duration = .milliseconds(1_100)
     /// The age of a problem is shown in seconds until it reaches this value.
     private static let maxAgeInSeconds = 100.0
@@ -73,11 +74,11 @@ extension ConsoleState {
 
     /// The next time at which the screen changes without an event. The runner sends a tick no later than that.
     var nextTick: Duration {
-        let rested = (dialog is Form ? inputAt : selectedAt) + Self.restTime
-        if rested > now { return min(now + Self.ageStep, rested) }
+        let restEndsAt = (dialog is Form ? inputAt : selectedAt) + Self.restTime
+        if restEndsAt > now { return min(now + Self.ageStep, restEndsAt) }
         guard isCalm, let sampledAt = freshness.sampledAt else { return now + Self.ageStep }
-        let old = max(now + Self.ageStep, sampledAt + Header.oldAge)
-        return showsSeconds ? min(old, now + Self.secondsTick) : old
+        let outdatedAt = max(now + Self.ageStep, sampledAt + Header.oldAge)
+        return showsSeconds ? min(outdatedAt, now + Self.secondsTick) : outdatedAt
     }
 
     /// Whether the panel shows an age that changes every second.
@@ -97,10 +98,12 @@ extension ConsoleState {
             && bell?.hasWaiting != true
     }
 
-    /// Whether something runs or is being checked, also while another broker is on the screen.
+    /// Whether background work is running or a change's unknown result is being checked. Used even while another broker
+    /// is on the screen.
     var hasWork: Bool { !activities.isEmpty || !unknownResults.isEmpty }
 
-    /// Closes a dialog for a change after the endpoint has changed: the change was meant for the old one.
+    /// Closes any dialog that prepares a change, because the console has switched to `other` and the change was meant
+    /// for the previous endpoint.
     mutating func cancelDialog(for other: String) {
         guard dialog?.preparesChange == true else { return }
         closeDialog()
@@ -118,7 +121,7 @@ extension ConsoleState {
         if let detail = openDetail { list.detail.settle(detail.lines) }
     }
 
-    /// The same for the rows of one panel alone.
+    /// Brings the rows of one panel up to date with the monitor.
     mutating func updateList(of panel: PanelID, hasSameObjects: Bool = false) {
         var list = self[panel]
         list.update(

@@ -11,7 +11,7 @@ package struct Welcome: Sendable {
     /// - Parameters:
     ///   - readyLine: The line of `warren serve`: `ready amqp=HOST:PORT[,…] http=…`.
     ///   - user: The user of `--user`.
-    ///   - keepsUsers: Whether the broker has stored users, among which guest may have another password.
+    ///   - keepsUsers: Whether the broker has stored users, in which case the `guest` password may differ.
     package init(readyLine: String, user: String?, keepsUsers: Bool) {
         let schemes = ["amqp": "amqp", "amqp/ssl": "amqps", "http": "http", "https": "https"]
         addresses = readyLine.split(separator: " ").compactMap { listener in

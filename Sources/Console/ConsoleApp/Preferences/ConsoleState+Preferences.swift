@@ -4,7 +4,8 @@ import WarrenConsoleKit
 import WarrenPanelKit
 
 extension ConsoleState {
-    /// The indices of the columns that the user has chosen, with the column of the names; nil without a choice.
+    /// The indices of the columns that the user has chosen, always including the name column; nil if the user has made
+    /// no choice.
     func chosenColumns(of panel: PanelID) -> [Int]? {
         guard let saved = preferences.columns[panel.name], let listing = panel.listing else { return nil }
         let columns = listing.columns
@@ -17,7 +18,8 @@ extension ConsoleState {
         preferences.theme = theme.name
     }
 
-    /// Starts with the choices of an earlier console. A theme that the command line or the context names comes first.
+    /// Restores the preferences of an earlier run. A theme that the command line or the context specifies overrides the
+    /// saved theme.
     mutating func restore(_ saved: Preferences) -> [Effect] {
         preferences = saved
         if !settings.themes.isFirstRequested,
@@ -36,7 +38,7 @@ extension ConsoleState {
         return effects
     }
 
-    /// Starts with the saved preferences, or says why it cannot.
+    /// Restores the saved preferences, or shows an error if they cannot be read.
     mutating func restore(from file: PreferencesFile) -> [Effect] {
         do {
             return restore(try file.load())
@@ -46,7 +48,7 @@ extension ConsoleState {
         }
     }
 
-    /// Saves the preferences if they differ from earlier ones, or says why it cannot.
+    /// Saves the preferences if they differ from `old`, or shows an error if they cannot be written.
     mutating func savePreferences(since old: Preferences, to file: PreferencesFile) {
         guard preferences != old else { return }
         do {
@@ -57,7 +59,8 @@ extension ConsoleState {
     }
 }
 
-/// Preferences name columns and sort keys by their identifiers. Files from before version 0.4 name them by their titles.
+/// Preferences name columns and sort keys by their identifiers. Files from before version 0.4 name them by their
+/// titles.
 extension Listing {
     fileprivate func column(savedAs name: String) -> Int? {
         columns.firstIndex { $0.id == name } ?? columns.firstIndex { $0.title == name }

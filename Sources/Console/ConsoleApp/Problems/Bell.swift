@@ -16,7 +16,7 @@ import WarrenReports
 ///   has ended by then is not reported.
 /// - At least ``minGap`` passes between two notifications.
 struct Bell: Sendable {
-    /// A problem with the name of its context; nil for the broker on the screen.
+    /// A problem to report, with the name of its context. The name is nil for the broker on the screen.
     struct Call: Sendable {
         let context: String?
         let line: Verdict.Line
@@ -36,17 +36,19 @@ struct Bell: Sendable {
     static let minGap: Duration = .seconds(30)
     /// If new problems keep appearing, they are reported after this time anyway.
     static let maxWait: Duration = .seconds(20)
-    /// The diagnosis finds a problem that already existed within this time after connecting.
+    /// How long after connecting the diagnosis may take to find a problem that already existed.
     private static let firstLook: Duration = .seconds(90)
-    /// A reached limit has no known start. It counts as already existing if it is found this soon after connecting.
+    /// The broker does not say when a limit was reached. Such a problem counts as pre-existing if it is found this soon
+    /// after connecting.
     private static let limitGraceSeconds = 10.0
 
     /// The status message about the last notification.
     var line: (call: Call, status: StatusMessage, wasShown: Bool)?
-    /// The states of the broker and of the contexts that were looked at last.
+    /// What the last check saw: the revision of this broker's problems, and when each context last answered. Data that
+    /// has not changed is not checked again.
     var seen: (revision: Int, answers: [Duration?]) = (-1, [])
     private var sources: [String?: Source] = [:]
-    /// When the first and the last of the waiting problems appeared; nil if none waits.
+    /// When the first and the last of the unreported problems appeared; nil if there are none.
     private var appeared: (first: Duration, last: Duration)?
     private var calledAt: Duration?
 
@@ -63,11 +65,11 @@ struct Bell: Sendable {
     /// Records the current alarms of a broker.
     mutating func observe(_ alarms: [Verdict.Line], on context: String?, at now: Duration) {
         var source = sources[context] ?? Source(since: now)
-        let waited = Set(source.waiting.map(\.problem.key))
+        let alreadyWaiting = Set(source.waiting.map(\.problem.key))
         for line in source.present { source.known[line.problem.key]?.seenAt = now }
         source.known = source.known.filter { now - $0.value.seenAt <= Self.memory }
         source.present = alarms
-        for line in source.waiting where !waited.contains(line.problem.key) {
+        for line in source.waiting where !alreadyWaiting.contains(line.problem.key) {
             let grace = line.problem.kind == .limitReached ? Self.limitGraceSeconds : 0
             let beganEarlier = line.problem.begin < source.since / .seconds(1) + grace
             let existedBefore = beganEarlier && now - source.since < Self.firstLook
@@ -102,7 +104,7 @@ struct Bell: Sendable {
 }
 
 extension ConsoleState {
-    /// A status message is not replaced by the line about a problem before it is this old.
+    /// How long a status message stays before a notification about a problem may replace it.
     private static let statusReadingTime: Duration = .seconds(5)
 
     /// Looks for new problems, and notifies the user of those that are due.
@@ -136,7 +138,8 @@ extension ConsoleState {
         }
     }
 
-    /// Shows why the bell rang, until that problem has ended. The result of a change takes precedence.
+    /// Shows the reported problem as the status message, and removes it when the problem ends. A recent or pending
+    /// status message is not replaced.
     private mutating func showLine(_ bell: inout Bell) {
         guard let line = bell.line else { return }
         guard bell.isPresent(line.call) else {
@@ -144,9 +147,9 @@ extension ConsoleState {
             bell.line = nil
             return
         }
-        let isRead =
+        let canReplaceStatus =
             status?.outcome != .pending && status != failover.lossStatus && now - statusAt >= Self.statusReadingTime
-        guard !line.wasShown, status == nil || isRead else { return }
+        guard !line.wasShown, status == nil || canReplaceStatus else { return }
         status = line.status
         bell.line?.wasShown = true
     }

@@ -4,7 +4,8 @@ import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenReports
 
-/// Problems that have appeared together, as the user's command gets them. Its texts contain no control characters.
+/// A notification about problems that appeared together, in the form that is passed to the user's notification command.
+/// Its text contains no control characters.
 struct Notice: Hashable, Sendable {
     private static let maxLines = 50
     private static let maxLineLength = 300
@@ -13,7 +14,7 @@ struct Notice: Hashable, Sendable {
     let contexts: [String]
     /// The number of problems.
     let count: Int
-    /// The worst problems, each after the name of its context.
+    /// One line for each of the worst problems, prefixed with the name of its context.
     let lines: [String]
 
     /// The worst problem, and how many more there are.
@@ -30,8 +31,8 @@ struct Notice: Hashable, Sendable {
         }
     }
 
-    /// The user's command with the facts in its environment and on its standard input; nil if there is no command.
-    /// Names from the broker never become arguments.
+    /// The user's notification command, with the problems in its environment and on its standard input; nil if no
+    /// command is configured. Names from the broker are never passed as arguments.
     func command(_ notify: Notify) -> UserCommand? {
         guard !notify.command.isEmpty else { return nil }
         let rest = count > lines.count ? ["and \((count - lines.count).grouped) more"] : []

@@ -18,7 +18,7 @@ struct EventFile: Sendable {
 
     init(beside log: ActionLog) { file = log.file.deletingLastPathComponent().appending(path: "events.jsonl") }
 
-    /// The newest events of a broker. A line that a crash has cut is left out.
+    /// The newest events of a broker. Lines that cannot be decoded, such as one truncated by a crash, are skipped.
     func load(of broker: String) throws -> [LoggedEvent] {
         let files = [older, file].filter { FileManager.default.fileExists(atPath: $0.path(percentEncoded: false)) }
         return try files.flatMap { try Data(contentsOf: $0).split(separator: UInt8(ascii: "\n")) }

@@ -13,7 +13,7 @@ struct Recorder {
     var events: EventFile?
     var writer: RecordingWriter?
 
-    /// Writes what is new.
+    /// Writes the events and states that have not been saved yet.
     ///
     /// - Throws: If a file cannot be written. That file is not used again, so each failure is thrown only once.
     mutating func save(_ state: inout ConsoleState, isLast: Bool = false) throws {
@@ -58,12 +58,12 @@ extension ConsoleState {
         set { self[EventsPanel.self].history = newValue }
     }
 
-    /// Lists the events of earlier runs, except in the demo: each demo is another broker.
+    /// Loads the events of earlier runs. The demo skips this, because each demo starts a new broker.
     mutating func restoreEvents(from file: EventFile) throws {
         if !settings.hasTour { eventHistory.restore(try file.load(of: brokerName)) }
     }
 
-    /// Notes a change that the user has made, or tried to.
+    /// Adds an event for a change that the user made or attempted.
     mutating func log(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>) {
         guard !mutation.onlyReads else { return }
         var event = LoggedEvent(

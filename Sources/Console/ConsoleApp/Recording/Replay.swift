@@ -56,7 +56,7 @@ extension ConsoleState {
 }
 
 extension Recording {
-    /// Runs the console on it, as ``ConsoleRunner/run()`` does on a broker.
+    /// Runs the console on this recording, as ``ConsoleRunner/run()`` does on a broker.
     package func replay(settings: ConsoleSettings) throws(ScreenError) -> ConsoleRunner.End {
         let waker = try Waker()
         let screen = try Screen(options: Screen.Options(logPath: nil, hasMouse: true), waker: waker)
@@ -75,7 +75,7 @@ extension Recording {
             for event in events + terminalSession.mailbox.drain() + [.tick] {
                 for effect in state.update(event, at: .now - start) {
                     if effect == .quit { return .quit }
-                    // Every other effect is for a broker, and there is none.
+                    // The session ignores effects that need a broker, because a replay has none.
                     terminalSession.run(effect)
                 }
             }

@@ -1,6 +1,6 @@
 /// The themes that need no file. SwiftPM compiles `themes/*.yaml` into the program; Package.swift names each file.
 enum BuiltInThemes {
-    /// Name and text of each, the default first.
+    /// The name and the YAML text of each theme, the default first.
     static let all: [(String, String)] = [
         ("dark", PackageResources.dark_yaml), ("light", PackageResources.light_yaml),
         ("high-contrast", PackageResources.high_contrast_yaml),

@@ -16,7 +16,7 @@ import Yams
 struct ThemeFile {
     private let file: YAMLFile
 
-    /// The theme in a text, which gets this name; `file` is named in errors.
+    /// Parses YAML text as a theme called `name`. `file` is used only in error messages.
     static func parse(_ text: String, name: String, file: String) throws(FileError) -> Theme {
         try ThemeFile(file: YAMLFile(text, name: file)).theme(name)
     }

@@ -9,7 +9,7 @@ package struct ThemeLibrary: Sendable {
     /// Errors in the user's own theme files, except in the requested theme.
     package private(set) var problems: [FileError] = []
 
-    /// Whether the first theme was asked for, and is not only the default.
+    /// Whether the first theme was explicitly requested, rather than being the default.
     let isFirstRequested: Bool
 
     /// The themes that need no file, the default first.
@@ -21,8 +21,8 @@ package struct ThemeLibrary: Sendable {
         return themes
     }
 
-    /// Loads the themes with the requested one first: a name, or a path (anything with a slash or ending in `.yaml`).
-    /// `nil` requests the first built-in one. An own theme replaces a built-in one with the same name.
+    /// Loads the themes and puts `wanted` first. `wanted` is a name, or a path (anything with a slash or ending in
+    /// `.yaml`), or nil for the default. A user's theme replaces a built-in theme with the same name.
     ///
     /// - Throws: ``FileError`` if the requested theme does not exist or is invalid. Errors in other files are collected
     ///   in ``problems``.

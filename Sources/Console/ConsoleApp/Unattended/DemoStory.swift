@@ -7,11 +7,12 @@ import WarrenPanelKit
 import WarrenQueuePanels
 import WarrenTerminal
 
-/// What the demo does without a terminal: it shows the diagnosis, declares and purges a queue, crashes a node and restarts it.
+/// The script that the demo runs when there is no terminal. It shows the diagnosis, declares a queue, purges another,
+/// and crashes and restarts a node.
 ///
-/// Each step waits for what the broker shows, so the steps are the same on a slow machine.
+/// Each step waits until the broker reports the expected state, so a slow machine runs the same steps.
 package struct DemoStory {
-    /// The step that did not end, and why.
+    /// Says which step failed, and why.
     package struct Failure: Error, CustomStringConvertible {
         package let description: String
     }
@@ -19,9 +20,9 @@ package struct DemoStory {
     private static let size = Size(columns: 110, rows: 32)
     /// How long a step may take on a busy machine.
     private static let patience = Duration.seconds(300)
-    /// How much history the charts of the overview have.
+    /// How long to collect data for the charts before printing the overview.
     private static let timeBeforeOverview = Duration.seconds(15)
-    /// How much of the timeline the picture shows before and after the crash, in milliseconds.
+    /// How much of the timeline the printed screen shows before and after the crash, in milliseconds.
     private static let timeBeforeCrash = 3_000.0
     private static let timeAfterCrash = 6_000.0
     /// With fewer nodes, a crash leaves no majority.
@@ -33,7 +34,7 @@ package struct DemoStory {
 
     /// Tells the story on the demo's broker. A read-only console shows only the overview.
     ///
-    /// - Parameter say: Gets each line, and each picture as one text.
+    /// - Parameter say: Receives the output: a single line, or a whole screen as one string.
     /// - Throws: ``Failure``, or `CancellationError`.
     package static func tell(on broker: ConsoleBroker, actionLog: ActionLog, say: @escaping (String) -> Void)
         async throws

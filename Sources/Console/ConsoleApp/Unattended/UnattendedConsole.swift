@@ -23,15 +23,16 @@ package final class UnattendedConsole {
     package struct Plan {
         /// What the change will do, side effects included.
         package let sentences: [String]
-        /// Whether it does no more than was asked for.
+        /// Whether the change has no warnings or side effects that the user should be asked about.
         package let isHarmless: Bool
-        /// Whether the console would ask for the object's name, because many messages or an unknown number would be lost.
+        /// Whether the console would ask for the object's name, because many messages or an unknown number would be
+        /// lost.
         package let needsTypedName: Bool
         fileprivate let action: Action
         fileprivate let mutation: Mutation
     }
 
-    /// A change that the console does not make, or that was made only in part.
+    /// The error for a change that the console refused, or that was only partly completed.
     package struct Refusal: Error, CustomStringConvertible {
         package let description: String
     }
@@ -118,7 +119,8 @@ package final class UnattendedConsole {
             mutation: mutation.confirmed(after: radius))
     }
 
-    /// Sends a change and waits for its end. If the task is cancelled, a copy that is being written ends cleanly.
+    /// Sends a change and waits for its result. If the task is cancelled, a long-running change, such as writing a
+    /// safety copy, is stopped cleanly.
     ///
     /// - Returns: The status message that the console would show.
     /// - Throws: ``Refusal`` if it was not sent or not finished, and the endpoint's error if it failed.
@@ -168,7 +170,7 @@ package final class UnattendedConsole {
         }
     }
 
-    /// The checks before a change need the nodes and the vhosts.
+    /// Waits for the first data from the broker, because the checks before a change need the nodes and the vhosts.
     private func waitForBroker() async throws {
         try await wait { $0.monitor.capabilities != nil && $0.monitor.isComplete(for: []) }
     }

@@ -1,18 +1,18 @@
 package import WarrenTerminal
 
-/// The rows of the parts around a panel: header, tabs, the panel, the status message, the footer.
+/// The screen rows of the panel and of the parts around it: the header, the tabs, the status message and the footer.
 package struct ChromeLayout: Hashable, Sendable {
     /// The smallest screen that is drawn.
     package static let smallest = Size(columns: 40, rows: 10)
 
-    /// The endpoint, its health, the age of the data.
+    /// The row that shows the endpoint, its health and the age of the data.
     package let header = 0
     package let tabs = 1
     /// The area of the panel.
     package let panel: Rect
     /// The row of the panel's lower border, which also shows running work; nil on a short screen.
     package let activity: Int?
-    /// The result of the last change.
+    /// The row of the status message.
     package let status: Int
     /// The row of the key hints.
     package let footer: Int

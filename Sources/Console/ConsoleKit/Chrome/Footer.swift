@@ -11,16 +11,16 @@ package struct Footer {
 
     /// Keeps all hints of `right`, and as many of `left` as fit. The rest of `left` is never evaluated.
     package init(left: some Sequence<KeyHint>, right: [KeyHint] = [], width: Int) {
-        var room = width - 2 - right.reduce(0) { $0 + Self.width($1) }
+        var remainingWidth = width - 2 - right.reduce(0) { $0 + Self.width($1) }
         self.right = right
         self.width = width
         self.left = left.prefix { hint in
-            room -= Self.width(hint)
-            return room >= 0
+            remainingWidth -= Self.width(hint)
+            return remainingWidth >= 0
         }
     }
 
-    /// The columns of a hint and of the gap after it.
+    /// The width of a hint, including the gap after it.
     private static func width(_ hint: KeyHint) -> Int { TextWidth.of(hint.key) + TextWidth.of(hint.label) + 3 }
 
     /// Each hint with the column where it begins.

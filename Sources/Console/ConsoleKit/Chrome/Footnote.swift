@@ -28,7 +28,7 @@ package struct Footnote {
     /// How many rows it takes on a screen; at least one.
     package func rowCount(on size: Size) -> Int { max(1, lines(on: size).count) }
 
-    /// Draws it so that it ends in a row. Returns the row where it begins.
+    /// Draws the text so that its last line is in `row`. Returns the row of its first line.
     @discardableResult
     package func draw(row: Int, _ canvas: inout Canvas) -> Int {
         let lines = lines(on: canvas.size)

@@ -13,7 +13,7 @@ package struct Header {
             self.isBadge = isBadge
         }
 
-        /// Returns the columns that it takes.
+        /// Returns the number of columns drawn.
         fileprivate func draw(column: Int, row: Int, _ canvas: inout Canvas) -> Int {
             isBadge
                 ? canvas.putBadge(text, role, column: column, row: row)
@@ -35,19 +35,20 @@ package struct Header {
     package var width: Int { (left + right).reduce(0) { $0 + TextWidth.of($1.text) + gap } }
 
     package func draw(row: Int, _ canvas: inout Canvas) {
-        let width = right.reduce(0) { $0 + TextWidth.of($1.text) } + gap * (right.count - 1)
-        var column = max(0, canvas.size.columns - 1 - width)
-        let room = column - 1 - gap
+        let rightWidth = right.reduce(0) { $0 + TextWidth.of($1.text) } + gap * (right.count - 1)
+        var column = max(0, canvas.size.columns - 1 - rightWidth)
+        let leftWidth = column - 1 - gap
         for piece in right { column += piece.draw(column: column, row: row, &canvas) + gap }
-        // A long address is shortened if that makes room for all the other pieces.
-        let nameRoom = left.dropFirst().reduce(room) { $0 - TextWidth.of($1.text) - gap }
+        // The first piece is the broker's name or address. It is shortened if that makes room for all the other pieces.
+        let nameRoom = left.dropFirst().reduce(leftWidth) { $0 - TextWidth.of($1.text) - gap }
         var pen = 1
         for (place, piece) in left.enumerated() {
-            let rest = room + 1 - pen
+            let remainingWidth = leftWidth + 1 - pen
             // Only the first piece is cut; other pieces without room are left out.
-            guard place == 0 || TextWidth.of(piece.text) <= rest, rest > 0 else { break }
+            guard place == 0 || TextWidth.of(piece.text) <= remainingWidth, remainingWidth > 0 else { break }
             var cut = piece
-            cut.text = TextWidth.cutMiddle(piece.text, place == 0 && nameRoom >= minNameWidth ? nameRoom : rest)
+            cut.text = TextWidth.cutMiddle(
+                piece.text, place == 0 && nameRoom >= minNameWidth ? nameRoom : remainingWidth)
             pen += cut.draw(column: pen, row: row, &canvas) + gap
         }
     }

@@ -15,7 +15,7 @@ package struct CommandPrompt: Hashable, Sendable {
     /// The completions that Tab cycles through.
     package struct Cycle: Hashable, Sendable {
         package var options: [String]
-        /// The option that the line shows.
+        /// The index of the option that the prompt currently shows.
         package var place: Int
     }
 
@@ -70,6 +70,7 @@ package struct CommandPrompt: Hashable, Sendable {
         let options = candidates.completions(of: field.text)
         guard let first = options.first else { return }
         recall = nil
+        // Complete as a shell does: take a unique match, else extend to the common prefix, else start cycling.
         let common = options.dropFirst().reduce(first) { $0.commonPrefix(with: $1) }
         if options.count == 1 {
             field = TextField(text: candidates.takesArgument(first) ? first + " " : first)
@@ -84,11 +85,11 @@ package struct CommandPrompt: Hashable, Sendable {
 
     private mutating func recall(step: Int) {
         cycle = nil
-        let now = recall ?? Recall(place: history.count, draft: field.text)
-        let place = now.place + step
+        let current = recall ?? Recall(place: history.count, draft: field.text)
+        let place = current.place + step
         guard place >= 0, place <= history.count else { return }
-        recall = place < history.count ? Recall(place: place, draft: now.draft) : nil
-        field = TextField(text: place < history.count ? history[place] : now.draft)
+        recall = place < history.count ? Recall(place: place, draft: current.draft) : nil
+        field = TextField(text: place < history.count ? history[place] : current.draft)
     }
 }
 

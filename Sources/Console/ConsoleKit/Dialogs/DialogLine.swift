@@ -5,7 +5,7 @@ package enum DialogLine {
     /// A label, padded to at least ``labelWidth``, followed by a text field.
     case field(String, TextField, isFocused: Bool, width: Int = 36)
     case choice(String, String, isFocused: Bool, isGrey: Bool = false)
-    /// A further line of a choice that is too long for one line, indented by some columns.
+    /// A continuation line of a choice that is too long for one line, indented by `indent` columns.
     case rest(String, indent: Int, isFocused: Bool, isGrey: Bool)
     case buttons([(String, isFocused: Bool, isEnabled: Bool)])
     case empty
@@ -59,7 +59,7 @@ package enum DialogLine {
         return lines
     }
 
-    /// A part of the lines that contains the focused one.
+    /// The `rows` lines around the focused field, or the last lines if no field has the focus.
     private static func around(_ lines: [DialogLine], rows: Int) -> [DialogLine] {
         let focus = lines.firstIndex { if case .field(_, _, isFocused: true, _) = $0 { true } else { false } }
         let first = focus.map { max(0, min($0 - rows / 2, lines.count - rows)) } ?? lines.count - rows
@@ -138,7 +138,7 @@ package enum DialogLine {
     }
 }
 
-/// The name of the broker that a dialog is about, for its lower edge.
+/// The name of the broker that a dialog affects, shown on the dialog's bottom border.
 package struct DialogBadge {
     package let name: String
     package let role: ThemeRole?
@@ -159,33 +159,34 @@ extension Canvas {
     ///   has no keys for paging.
     package mutating func putDialog(_ title: String, _ lines: [DialogLine], badge: DialogBadge? = nil, page: Int? = nil)
     {
-        let inner = min(max(lines.map(\.width).max() ?? 0, TextWidth.of(title) + 4, 32), size.columns - 6)
+        let innerWidth = min(max(lines.map(\.width).max() ?? 0, TextWidth.of(title) + 4, 32), size.columns - 6)
         // A title that the border would truncate is repeated inside, because it may contain an object's name.
-        let wholeTitle: [DialogLine] = TextWidth.of(title) > inner - 2 ? [.text(title, .title)] : []
-        let lines = (wholeTitle + lines).flatMap { $0.wrapped(width: inner) }
+        let wholeTitle: [DialogLine] = TextWidth.of(title) > innerWidth - 2 ? [.text(title, .title)] : []
+        let lines = (wholeTitle + lines).flatMap { $0.wrapped(width: innerWidth) }
         let height = min(lines.count + 2, size.rows - 2)
         let area = Rect(
-            column: (size.columns - inner - 4) / 2, row: max(1, (size.rows - height) / 2), columns: inner + 4,
+            column: (size.columns - innerWidth - 4) / 2, row: max(1, (size.rows - height) / 2), columns: innerWidth + 4,
             rows: height)
         putBox(title, in: area, badge: badge)
         var shown = DialogLine.fit(lines, rows: height - 2)
         let texts = lines.filter(\.isText)
-        let places = shown.indices.filter { shown[$0].isText }
-        if texts.count > places.count {
-            let hidden = texts.count - places.count
+        let textSlots = shown.indices.filter { shown[$0].isText }
+        // If some text did not fit, say so on the bottom border, and show the requested page of the text.
+        if texts.count > textSlots.count {
+            let hidden = texts.count - textSlots.count
             var text = " \(hidden) more \(hidden == 1 ? "line" : "lines") "
-            if let page, !places.isEmpty {
-                let pages = (texts.count + places.count - 1) / places.count
+            if let page, !textSlots.isEmpty {
+                let pages = (texts.count + textSlots.count - 1) / textSlots.count
                 let number = (page % pages + pages) % pages
                 text = number == 0 ? " \(hidden) more: pgdn " : " page \(number + 1) of \(pages) "
-                for (place, line) in zip(places, (number * places.count)...) where number > 0 {
+                for (place, line) in zip(textSlots, (number * textSlots.count)...) where number > 0 {
                     shown[place] = line < texts.count ? texts[line] : .empty
                 }
             }
             put(text, .warning, column: area.column + 2, row: area.endRow - 1, on: .dialog)
         }
         for (place, line) in shown.enumerated() {
-            line.draw(in: Rect(column: area.column + 2, row: area.row + 1 + place, columns: inner, rows: 1), &self)
+            line.draw(in: Rect(column: area.column + 2, row: area.row + 1 + place, columns: innerWidth, rows: 1), &self)
         }
     }
 

@@ -1,6 +1,6 @@
-/// Names a field of a form, so that no code depends on its place or reads its label.
+/// Identifies a field of a form, so that code does not have to find the field by its position or by label text.
 package struct FieldKey: Hashable, Sendable {
-    /// What the form shows before the field.
+    /// The label that the form shows in front of the field.
     package let label: String
 
     package init(_ label: String) { self.label = label }

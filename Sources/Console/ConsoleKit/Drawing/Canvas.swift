@@ -11,7 +11,7 @@ package struct Canvas {
         frame = Frame(size, style: theme.style(.text))
     }
 
-    /// Writes a text; returns the columns it takes.
+    /// Writes text and returns the number of columns written.
     @discardableResult
     package mutating func put(
         _ text: some StringProtocol, _ role: ThemeRole, column: Int, row: Int, width: Int? = nil,
@@ -20,7 +20,7 @@ package struct Canvas {
         frame.put(text, column: column, row: row, style: style(role, on: background), width: width)
     }
 
-    /// Writes a text that ends before a column.
+    /// Writes right-aligned text that ends just before the column `end`.
     package mutating func put(
         _ text: String, _ role: ThemeRole, endingAt end: Int, row: Int, on background: ThemeRole? = nil
     ) {
@@ -40,7 +40,8 @@ package struct Canvas {
     @discardableResult
     package mutating func putBadge(_ text: String, _ role: ThemeRole, column: Int, row: Int) -> Int {
         let plain = style(role)
-        // Only the terminal knows its own background, so the terminal has to swap that.
+        // The colour of the terminal's default background is unknown, so in that case use reverse video instead of
+        // swapping the colours here.
         let swapped =
             plain.background == .default
             ? Style(foreground: plain.foreground, attributes: [.bold, .reverse])
@@ -66,7 +67,7 @@ package struct Canvas {
         frame.restyle(area) { $0 = style }
     }
 
-    /// Lets a widget draw.
+    /// Gives `body` direct access to the frame, for widgets that do not use theme roles.
     package mutating func draw(_ body: (inout Frame) -> Void) { body(&frame) }
 
     package func style(_ role: ThemeRole, on background: ThemeRole? = nil) -> Style {

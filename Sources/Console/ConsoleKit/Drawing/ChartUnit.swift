@@ -31,7 +31,8 @@ package enum ChartUnit {
         return number + suffix
     }
 
-    /// A value at the edge of a scale. A count has all its digits, because the range of a backlog may be narrow.
+    /// The label for the top or bottom of a scale. Counts keep all their digits unless they are huge, because the two
+    /// ends of a backlog's scale may differ only slightly.
     func label(_ value: Double) -> String {
         if isBytes { return Figures.wholeBytes(value) }
         if isRate || value >= Self.minAbbreviatedCount { return Figures.scale(value) }

@@ -1,6 +1,6 @@
 package import WarrenTerminal
 
-/// One series as filled columns of any height, one value in each column, the newest at the right.
+/// A bar chart of one series, with one value in each column and the newest at the right.
 ///
 /// A missing value is left blank, 0 is a faint baseline, and every value above 0 is coloured.
 package struct FilledChart {

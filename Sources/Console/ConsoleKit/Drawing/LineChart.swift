@@ -1,12 +1,13 @@
 package import WarrenTerminal
 
-/// Lines of braille dots that share a scale. A cell has two dots across and four down. A value that is not reported is a gap.
+/// Lines of braille dots that share a scale. A cell has two dots across and four down. A value that is not reported is
+/// a gap.
 package struct LineChart {
     /// The bit of each dot in a braille pattern, by column and by row from the top (Unicode, block U+2800).
     private static let dots: [[UInt32]] = [[0x01, 0x02, 0x04, 0x40], [0x08, 0x10, 0x20, 0x80]]
 
-    /// A spike is at least this many times as high as the usual values, and covers at most 1/``spikeShare`` of the
-    /// chart.
+    /// A spike is at least `spikeFactor` times as high as the usual values, and covers at most 1/`spikeShare` of the
+    /// chart's width.
     private static let spikeFactor = 3.0
     private static let spikeShare = 5
     /// When a spike is cut off, the scale ends at this multiple of the usual values.
@@ -18,8 +19,8 @@ package struct LineChart {
     /// Whether a spike reaches beyond the upper edge.
     let cutsSpike: Bool
 
-    /// Each line has two values per column, the newest last. Rates are drawn with `fromZero`. A backlog is drawn in its
-    /// own range, which is at least `minRange` wide.
+    /// Each line has two values per column, the newest last. With `fromZero`, as for rates, the scale starts at 0.
+    /// Otherwise, as for a backlog, it covers the range of the values, but at least `minRange`.
     package init(_ lines: [(values: [Double?], role: ThemeRole)], fromZero: Bool, minRange: Double = 1) {
         self.lines = lines.map { ($0.values.map { $0.flatMap { $0.isFinite ? min(max($0, 0), 1e15) : nil } }, $0.role) }
         let known = self.lines.map { $0.values.compactMap { $0 } }
@@ -33,31 +34,32 @@ package struct LineChart {
     /// The highest value, ignoring a single short spike in the past that would flatten the rest of the chart.
     private static func peakWithoutOldSpike(of values: [Double], above base: Double) -> Double {
         guard let peak = values.max() else { return 0 }
-        let part = max(1, values.count / spikeShare)
-        let usual = values.sorted()[max(0, values.count - part - 1)]
+        let maxSpikeLength = max(1, values.count / spikeShare)
+        let usual = values.sorted()[max(0, values.count - maxSpikeLength - 1)]
         let threshold = base + (usual - base) * spikeFactor
         let spike = values.indices.filter { values[$0] > threshold }
         guard usual > base, let first = spike.first, let last = spike.last else { return peak }
-        let isSingle = last - first < part
-        let isOld = last < values.count - part
+        let isSingle = last - first < maxSpikeLength
+        let isOld = last < values.count - maxSpikeLength
         return isSingle && isOld ? min(peak, base + (usual - base) * headroom) : peak
     }
 
-    /// Where lines meet, the first one gives the colour.
+    /// Draws the lines. A cell that several lines pass through gets the colour of the first of them.
     package func draw(in area: Rect, on background: ThemeRole? = nil, _ canvas: inout Canvas) {
         guard area.rows > 0, area.columns > 0 else { return }
         var cells = [(dots: UInt32, line: Int)](repeating: (0, 0), count: area.columns * area.rows)
         let bottom = area.rows * 4 - 1
         for (number, line) in lines.enumerated().reversed() {
-            var before: Int?
+            var previousY: Int?
             for (x, value) in zip(max(0, area.columns * 2 - line.values.count)..., line.values.suffix(area.columns * 2))
             {
                 let share = value.map { min(($0 - scale.lowerBound) / (scale.upperBound - scale.lowerBound), 1) }
                 let y = share.map { bottom - Int(($0 * Double(bottom)).rounded()) }
-                defer { before = y }
+                defer { previousY = y }
                 guard let y else { continue }
-                // A step is joined to the value before it.
-                let from = before.map { $0 + (y - $0).signum() } ?? y
+                // Fill in the dots between the previous value and this one, so that a steep change is a continuous
+                // line.
+                let from = previousY.map { $0 + (y - $0).signum() } ?? y
                 for y in min(from, y)...max(from, y) {
                     let cell = y / 4 * area.columns + x / 2
                     cells[cell] = (cells[cell].dots | Self.dots[x % 2][y % 4], number)

@@ -1,5 +1,5 @@
-/// The share of a limit as a bar: `■■■▪······`, in halves of a cell. Full blocks would join the meters of several rows
-/// into one shape.
+/// A bar that shows how much of a limit is used, in steps of half a cell: `■■■▪······`. It uses squares because full
+/// blocks would merge with the meters in adjacent rows.
 package enum Meter {
     /// The bar of a share, 0 to 1, in exactly `width` columns. Only a share of 1 or more fills the bar.
     package static func text(_ share: Double, width: Int) -> String {
@@ -15,7 +15,7 @@ package enum Meter {
 }
 
 extension Canvas {
-    /// Draws a ``Meter``: the share in a role, and the rest of the limit faintly.
+    /// Draws a ``Meter``, with the filled part in the style of `role` and the rest faint.
     package mutating func putMeter(
         _ share: Double, _ role: ThemeRole = .meter, column: Int, row: Int, width: Int,
         on background: ThemeRole? = nil

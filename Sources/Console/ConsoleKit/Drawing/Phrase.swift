@@ -3,7 +3,8 @@ import WarrenTerminal
 package typealias Phrase = (text: String, role: ThemeRole)
 
 extension Canvas {
-    /// Writes the phrases that fit before a column, with a gap between them. The first one is cut if necessary.
+    /// Writes as many phrases as fit before the column `end`, with a gap between them. The first phrase is truncated if
+    /// necessary.
     @discardableResult
     package mutating func put(_ phrases: [Phrase], column: Int = 0, row: Int, end: Int? = nil, gap: Int = 2) -> Int {
         var pen = column
@@ -15,7 +16,7 @@ extension Canvas {
         return pen
     }
 
-    /// Explains why a list has no rows.
+    /// Draws a dimmed message in place of an empty list.
     package mutating func putEmpty(_ text: String, from row: Int = 0) {
         for (line, words) in TextWidth.wrap(text, size.columns, limit: max(1, size.rows - row)).enumerated() {
             put(words, .dim, column: 0, row: row + line)

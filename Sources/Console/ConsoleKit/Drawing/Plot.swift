@@ -26,7 +26,7 @@ package struct Plot {
 
     private let lines: [Line]
     private let unit: ChartUnit
-    /// Further figures, after the names.
+    /// Additional text, drawn after the names and latest values of the lines.
     private let remarks: [Phrase]
 
     package init(_ lines: [Line], _ unit: ChartUnit, remarks: [Phrase] = []) {
@@ -35,10 +35,10 @@ package struct Plot {
         self.remarks = remarks
     }
 
-    /// Whether no line has changed, so that the newest values say everything.
+    /// Whether every line is flat, so that a chart would add nothing to the latest values.
     package var isConstant: Bool { lines.allSatisfy { $0.values(120).isConstant } }
 
-    /// "in 412/s" for each line.
+    /// The name and latest value of each line, such as "in 412/s".
     package var figures: [Phrase] { lines.map { ("\($0.name) \(unit.figure($0.latest))", $0.role) } }
 
     /// Draws the names and the newest values in the first row, and the chart below them.
@@ -60,7 +60,8 @@ package struct Plot {
         guard chart.rows > 0, !isConstant else { return }
         let hasAxis = chart.rows >= Self.axisRows && chart.columns >= Self.minLabelledColumns
         if hasAxis { chart = chart.top(chart.rows - 1) }
-        // The labels take room from the chart, so their width is measured on a first chart of the full width.
+        // The labels depend on the chart, whose width depends on the labels. So measure them on a trial chart of the
+        // full width.
         let hasLabels = chart.rows >= Self.labelledRows && chart.columns >= Self.minLabelledColumns
         let indent = hasLabels ? labels(of: self.chart(columns: chart.columns)).widest { $0 } + 1 : 0
         chart = Rect(column: chart.column + indent, row: chart.row, columns: chart.columns - indent, rows: chart.rows)
@@ -99,7 +100,7 @@ package struct Plot {
     }
 }
 
-/// The times under a chart, with marks for what happened.
+/// The time axis under a chart, with marks for events.
 package struct TimeAxis {
     package typealias Mark = (age: Duration, sign: String, role: ThemeRole)
 

@@ -1,7 +1,7 @@
 package import WarrenTerminal
 
 extension Rect {
-    /// The first rows of the area, as many as it has.
+    /// The first `count` rows of the area, or the whole area if it has fewer rows.
     package func top(_ count: Int) -> Rect { Rect(column: column, row: row, columns: columns, rows: min(count, rows)) }
 
     /// The area without its first rows.
@@ -9,7 +9,7 @@ extension Rect {
         Rect(column: column, row: row + count, columns: columns, rows: rows - count)
     }
 
-    /// One of `count` parts side by side, which together fill the area.
+    /// Divides the area into `count` equal parts side by side, and returns the part at index `place`.
     package func share(_ place: Int, of count: Int) -> Rect {
         let start = columns * place / count
         let end = columns * (place + 1) / count

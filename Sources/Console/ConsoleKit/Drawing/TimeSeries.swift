@@ -38,12 +38,13 @@ package enum ChartSpan: String, CaseIterable, Sendable {
         end: Duration, count: Int, span: Duration = .seconds(60)
     ) -> [Double?] {
         var samples: [(time: Double, value: Double?)] = []
-        var earlier = 0
+        var samplesBeforeSpan = 0
         for point in points.reversed() where time(point) <= end {
             samples.append((time(point) / .seconds(1), value(point)))
-            // The last sample before the span reaches into it, and the one before that gives the interval.
-            if time(point) <= end - span { earlier += 1 }
-            if earlier == 3 { break }
+            // Keep three samples from before the span. The newest is needed to interpolate the first buckets, and the
+            // older ones give the sampling interval.
+            if time(point) <= end - span { samplesBeforeSpan += 1 }
+            if samplesBeforeSpan == 3 { break }
         }
         return buckets(samples.reversed(), end: end / .seconds(1), count: count, span: span / .seconds(1))
     }
@@ -59,19 +60,21 @@ package enum ChartSpan: String, CaseIterable, Sendable {
         return (1...count).map { part in
             let limit = min(start + step * Double(part), end)
             var sum = 0.0
-            var known = 0.0
+            var valueCount = 0.0
             while next < samples.count, samples[next].time <= limit || part == count {
                 if let value = samples[next].value {
                     sum += value
-                    known += 1
+                    valueCount += 1
                 }
                 next += 1
             }
-            if known > 0 { return sum / known }
+            if valueCount > 0 { return sum / valueCount }
+            // The bucket is empty. Interpolate between the samples around it, unless they are too far apart.
             guard next > 0, case (let time, let value?) = samples[next - 1] else { return nil }
             let neighbour = next > 1 ? next - 1 : min(2, samples.count - 1)
             let interval = samples[neighbour].time - samples[max(0, neighbour - 1)].time
             let maxGap = maxGapIntervals * max(minIntervalSeconds, interval)
+            // After the last sample, repeat its value until it is too old.
             guard next < samples.count else { return limit - time <= maxGap ? value : nil }
             let gap = samples[next].time - time
             guard gap <= maxGap, let later = samples[next].value else { return nil }

@@ -11,11 +11,11 @@ package import WarrenTerminal
 /// A narrow box leaves out the key first, then cuts the title.
 package struct TitledBox {
     package var title: String
-    /// Follows the title: "7", "6 of 7".
+    /// A count that is shown after the title, such as "7" or "6 of 7".
     package var count: String?
     /// The key that opens the full panel, at the right of the upper border.
     package var key: String?
-    /// At the right of the lower border.
+    /// A note that is shown at the right of the lower border.
     package var note: String?
     /// The box with the focus has a bright border.
     package var isFocused: Bool
@@ -54,7 +54,7 @@ package struct TitledBox {
             canvas.put("│", line, column: left, row: row)
             canvas.put("│", line, column: right, row: row)
         }
-        // A text has a corner, a dash and a blank on each side.
+        // Text in a border needs three columns on each side: a corner, a dash and a space.
         let room = area.columns - 6
         guard room > 0 else { return }
         let counted = count.map { $0 + " " } ?? ""
@@ -72,8 +72,8 @@ package struct TitledBox {
 }
 
 extension Canvas {
-    /// Writes texts into a border from a column on, with blanks around them, and cuts them before the corner of a box.
-    /// Returns the column after them.
+    /// Writes texts into the border of a box, starting at `column`. Each is padded with spaces, and truncated before
+    /// the corner. Returns the column after the last text.
     @discardableResult
     package mutating func putInBorder(_ parts: [(String, ThemeRole)], column: Int, row: Int, of box: Rect) -> Int {
         var pen = column
@@ -83,7 +83,7 @@ extension Canvas {
         return pen
     }
 
-    /// Writes the first text that fits at the right of a box's upper border, where nothing else is written.
+    /// Writes the first of `texts` that fits into the unused space at the right of a box's upper border.
     package mutating func putInCorner(_ texts: [String], _ role: ThemeRole, of box: Rect) {
         let end = box.endColumn - 2
         let free = (box.column..<max(box.column, end)).reversed().prefix { frame[$0, box.row].text == "─" }.count

@@ -2,7 +2,7 @@ package import WarrenPattern
 
 /// The part of a filter that a broker can apply itself: a text or a regular expression for names, ignoring letter case.
 package struct ServerNameFilter: Hashable, Sendable {
-    /// The text or the expression; empty lets everything pass.
+    /// The text or the regular expression. An empty string matches every name.
     package let text: String
     /// Whether `text` is a regular expression.
     package let isRegex: Bool

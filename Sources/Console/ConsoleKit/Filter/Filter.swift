@@ -17,7 +17,7 @@ package struct Filter<Item>: Sendable {
     /// As typed.
     package let text: String
     let terms: [FilterTerm]
-    /// The values of the fields, followed by those of the columns.
+    /// The accessors for everything that a term can compare: first the filter fields, then the columns.
     private let compared: [Column<Item>.Value]
     /// All terms combined into one function. With 100,000 items, iterating over generic arrays took longer than the
     /// tests themselves.
@@ -32,8 +32,8 @@ package struct Filter<Item>: Sendable {
         test = { @Sendable _, _ in true }
     }
 
-    /// Parses a filter for a list with these columns, shown or not. Without `searchesColumns`, a text is looked for
-    /// only in the ``Column/searched`` ones.
+    /// Parses a filter for a list with these columns, including hidden ones. A text term searches the columns marked
+    /// ``Column/searched``, and with `searchesColumns` also every visible text column.
     /// - Throws: ``FilterError`` if the text is not a valid filter for these columns.
     package init(_ text: String, columns: [Column<Item>], searchesColumns: Bool) throws(FilterError) {
         self.text = text
@@ -51,7 +51,8 @@ package struct Filter<Item>: Sendable {
             let showsText = column.isShown && column.kind == .text
             return searchesColumns ? column.isSearched || showsText : column.isSearched
         }.compactMap { $0.value }
-        // An expression such as `\D` must select the same names here as on a broker that applies it.
+        // Without `searchesColumns`, match regular expressions against the name only. An expression such as `\D` must
+        // select the same rows here as on the broker, which sees only names.
         let matched = searchesColumns ? searched : Array(searched.prefix(1))
         self.compared = compared
         test = Self.join(
@@ -68,7 +69,7 @@ package struct Filter<Item>: Sendable {
         return (text, terms[0].isInverse)
     }
 
-    /// Whether an item passes. The items of one list share a budget.
+    /// Whether an item passes. `budget` limits the work of regular expressions, and is shared by all items of a list.
     /// - Throws: If an expression reaches the limit of matching.
     package func passes(_ item: Item, budget: inout Pattern.Budget) throws -> Bool { try test(item, &budget) }
 
@@ -118,7 +119,7 @@ package struct Filter<Item>: Sendable {
         return { try first($0, &$1) == result ? result : second($0, &$1) }
     }
 
-    /// The lines of the help about filters for these columns: the forms, then every field with its meaning.
+    /// The lines of the filter help for these columns: the syntax, then every field with its meaning.
     package static func help(columns: [Column<Item>], searchesColumns: Bool) -> [(form: String, meaning: String)] {
         let place = searchesColumns ? "the name or a column" : "the name, vhost or type"
         let forms = [
@@ -159,7 +160,8 @@ struct FilterTerm: Hashable, Sendable {
         case contains(String)
         /// The name matches an expression. A text with `*` is searched for in the same columns as a plain text.
         case matches(Pattern, isWildcard: Bool = false)
-        /// A field or a column, by its index in the fields followed by the columns, compared with a value.
+        /// Compares a field or a column with a value. The index refers to the list of all fields followed by all
+        /// columns.
         case field(Int, FilterComparison, FilterValue)
     }
 

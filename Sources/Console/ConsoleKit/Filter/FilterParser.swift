@@ -11,7 +11,7 @@ struct FilterParser {
 
     /// The fields that the help lists.
     let fields: [Field]
-    /// The columns of the list. A field of the same name comes first.
+    /// The columns of the list. If a field and a column have the same name, the field takes precedence.
     let columns: [Field]
 
     /// The names of a column in a filter: "LAST ACK" is `last-ack`, and "PUB/s" is `pub/s` or `pub`.
@@ -31,7 +31,7 @@ struct FilterParser {
 
     private typealias Word = ArraySlice<Letter>
 
-    /// The terms of a text; none for an empty one.
+    /// Parses a filter into its terms. Empty text has no terms.
     func terms(of text: String) throws(FilterError) -> [FilterTerm] {
         var terms: [FilterTerm] = []
         for word in try words(of: text) { terms.append(try term(of: word)) }
@@ -84,6 +84,7 @@ struct FilterParser {
 
     /// The expression for a text in which `*` stands for any characters.
     private func wildcards(_ letters: Word, _ first: Letter) throws(FilterError) -> Pattern {
+        // Escape ASCII punctuation, so that the text between the wildcards matches literally.
         let parts = letters.split { $0.is("*") }.map { part in
             string(part).unicodeScalars.map {
                 $0.isASCII && !$0.properties.isAlphabetic && $0.properties.numericType == nil ? "\\\($0)" : "\($0)"
@@ -103,6 +104,7 @@ struct FilterParser {
         do throws(Pattern.Invalid) {
             return try Pattern(string(letters), [.ignoresCase, .unicode])
         } catch {
+            // The error's offset is in UTF-8 bytes, so find the character that contains that byte.
             var bytes = 0
             let wrong = letters.first { letter in
                 bytes += letter.character.utf8.count
@@ -131,13 +133,14 @@ struct FilterParser {
                 expected: "one of \(fieldNames), or quotes around text containing '\(written)'")
         }
         guard let place = fields.firstIndex(where: { $0.names.contains(name.lowercased()) }) else {
-            let known = Spelling.nearest(to: name, among: fields.flatMap(\.names)) ?? "one of \(fieldNames)"
+            let suggestion = Spelling.nearest(to: name, among: fields.flatMap(\.names)) ?? "one of \(fieldNames)"
             throw FilterError(
                 column: start, problem: "there is no field '\(name)'",
-                expected: "\(known), or quotes around text containing '\(written)'")
+                expected: "\(suggestion), or quotes around text containing '\(written)'")
         }
         let kind = fields[place].kind
-        // Every operator found above is a `FilterComparison`, so this fails only if the field has no order.
+        // Every operator found above is a `FilterComparison`, so this fails only if an operator such as `<` is used on
+        // a field that is not a number or a size.
         guard let comparison = FilterComparison(rawValue: written),
             !comparison.isOrder || kind == .number || kind == .bytes
         else {
@@ -158,7 +161,7 @@ struct FilterParser {
 }
 
 extension FilterValue {
-    /// Reads the value in a text for a kind of field.
+    /// Parses `text` as a value of the given kind; nil if it is not valid for that kind.
     fileprivate init?(_ text: String, kind: FilterKind) {
         switch kind {
         case .text:

@@ -1,14 +1,14 @@
 /// The kind of a field's value, which decides what it can be compared with.
 package enum FilterKind: Hashable, Sendable {
     case text
-    /// A number; k, M, G are thousands.
+    /// A number; k, M, G are powers of 1000.
     case number
     /// A number of bytes; k, M, G are powers of 1024, as the tables show sizes.
     case bytes
     /// Yes or no.
     case flag
 
-    /// What may follow the operator.
+    /// Describes the valid values of this kind, for error messages.
     var expected: String {
         switch self {
         case .text: "text"
@@ -35,6 +35,6 @@ enum FilterComparison: String, CaseIterable, Sendable {
     case greater = ">"
     case greaterOrEqual = ">="
 
-    /// Whether it compares the order of two values.
+    /// Whether the operator is `<`, `<=`, `>` or `>=`.
     var isOrder: Bool { self != .equal && self != .notEqual }
 }

@@ -1,8 +1,9 @@
 import WarrenTerminal
 
-/// A small table as lines of text, for a detail.
+/// Formats a small table as lines of text, for a detail view.
 package enum TextTable {
-    /// Pads each column to its longest text; a text longer than `widest` is cut. Columns in `figures` end at the right.
+    /// Pads each column to its longest text, and truncates text that is longer than `widest`. The columns in `figures`
+    /// are right-aligned.
     package static func lines(_ rows: [[String]], figures: Range<Int> = 0..<0, widest: Int = 40) -> [String] {
         let count = rows.map(\.count).max() ?? 0
         let widths = (0..<count).map { place in

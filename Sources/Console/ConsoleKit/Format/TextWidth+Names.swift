@@ -1,7 +1,8 @@
 import WarrenTerminal
 
 extension TextWidth {
-    /// Cuts names to a width. A name first loses the parts that it shares with its neighbours, and only then its middle.
+    /// Cuts names to a width. A name first loses the parts that it shares with its neighbours, and only then its
+    /// middle.
     /// Two different names never look the same.
     ///
     /// ```swift
@@ -9,20 +10,20 @@ extension TextWidth {
     /// // ["…invoice-generation", "billing.dunning"]
     /// ```
     ///
-    /// - Parameter others: Further names of the same list, which are not shown. Only read if a name must be cut.
+    /// - Parameter others: The names in the same list that are not on the screen. Evaluated only if a name must be cut.
     package static func cutDistinct(_ names: [String], _ width: Int, among others: @autoclosure () -> [String] = [])
         -> [String]
     {
         guard width > 2, names.contains(where: { of($0) > width }) else { return names.map { cutMiddle($0, width) } }
         let shared = SharedParts(names + others())
         var shown = names.map { of($0) > width ? shared.cut($0, width) : cutMiddle($0, width) }
-        func alike() -> [[Int]] {
+        func ambiguousGroups() -> [[Int]] {
             Dictionary(grouping: names.indices) { shown[$0] }.values.filter { Set($0.map { names[$0] }).count > 1 }
         }
-        for place in alike().joined() { shown[place] = cutMiddle(names[place], width) }
-        // Names that still look the same are shown from where they differ.
+        for place in ambiguousGroups().joined() { shown[place] = cutMiddle(names[place], width) }
+        // If names still look the same, show each from the point where they start to differ.
         for _ in 0..<3 {
-            for group in alike() {
+            for group in ambiguousGroups() {
                 let first = names[group[0]]
                 let common = group.map { zip(first, names[$0]).prefix { $0 == $1 }.count }.min() ?? 0
                 // A few letters before the difference make it readable.
@@ -33,7 +34,7 @@ extension TextWidth {
             }
         }
         // Names that differ in several places may still look the same in a narrow column. They get their row numbers.
-        for place in alike().joined() {
+        for place in ambiguousGroups().joined() {
             let mark = "~\(place + 1)"
             shown[place] = cutEnd(shown[place], max(0, width - mark.count)) + mark
         }
@@ -44,7 +45,7 @@ extension TextWidth {
 /// The beginnings and the ending that the names of a list have in common.
 private struct SharedParts {
     private let names: Set<String>
-    /// How many names have each beginning. A beginning ends with a separator.
+    /// The number of names that start with each prefix. A prefix ends with a separator.
     private var beginnings: [Substring: Int] = [:]
     /// The last part of every name, with its separator; nil if they differ.
     private let ending: Substring?
@@ -58,7 +59,7 @@ private struct SharedParts {
         }
     }
 
-    /// Dashes and underscores separate the parts of a name only if nothing else does.
+    /// The positions of the separators in a name. Dashes and underscores count only if the name has no `.`, `:` or `/`.
     private static func separators(in name: String) -> [String.Index] {
         let strong = name.indices.filter { ".:/".contains(name[$0]) }
         return strong.isEmpty ? name.indices.filter { "-_".contains(name[$0]) } : strong

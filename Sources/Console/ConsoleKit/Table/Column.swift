@@ -17,13 +17,15 @@ package struct Column<Item>: Sendable {
     package let meaning: String
     var layout = ColumnLayout()
     package let kind: FilterKind
-    /// The value to sort by, compare and export; it is nil if the broker does not provide it. A picture has none.
+    /// Reads the value to sort by, compare and export, which is nil if the broker does not provide it. A `picture`
+    /// column has no such accessor.
     let value: Value?
     /// Makes the text of a cell for a width.
     package private(set) var text: @Sendable (Item, _ width: Int) -> String
     /// Chooses the colour of a cell. The table asks only for the rows on the screen.
     private(set) var role: Read<ThemeRole> = { _ in .text }
-    /// How the help lists the column among the fields of the filter. A filter can name any column by its title.
+    /// The name and description under which the filter help lists this column; nil if it is not listed. A filter can
+    /// still refer to an unlisted column by its title.
     package private(set) var field: (name: String, meaning: String)?
     private(set) var isSearched = false
     /// Returns `count` values for a sparkline; nil in any other column.
@@ -80,7 +82,7 @@ struct ColumnLayout {
     var minTableWidth = 0
     /// Whether the cells are meters or sparklines, which fill any width.
     var isChart = false
-    /// Whether the letters in the cells are spelled out as words when there is room.
+    /// Whether abbreviations in the cells are spelled out as words when there is room.
     var isSpelled = false
     /// Whether the column is placed before the name.
     var leads = false
@@ -127,7 +129,7 @@ extension Column {
         }
     }
 
-    /// A column of fractions. They are written as a rate per second, unless ``written(_:)`` says otherwise.
+    /// A column of floating-point numbers. They are formatted as rates, unless ``written(_:)`` sets another format.
     package static func number(
         _ title: String, _ width: Int, _ priority: Int, _ meaning: String, _ read: @escaping Read<Double?>
     ) -> Self {
@@ -144,7 +146,8 @@ extension Column {
         }
     }
 
-    /// A column without values, so that it neither sorts nor filters. ``drawn(_:)`` or ``written(_:)`` gives its cells.
+    /// A display-only column, which cannot be sorted or filtered. Set the text of its cells with ``drawn(_:)`` or
+    /// ``written(_:)``.
     package static func picture(_ title: String, _ width: Int, _ priority: Int, _ meaning: String) -> Self {
         Self(
             title: title, meaning: meaning, layout: ColumnLayout(width: width, priority: priority), kind: .text,
@@ -177,7 +180,7 @@ extension Column {
             .field(name)
     }
 
-    /// A text that a filter searches, and that neither table nor help shows.
+    /// A hidden column whose text a filter searches. Neither the table nor the help shows it.
     package static func searched(_ read: @escaping Read<String?>) -> Self { text("", 0, 0, "", read).searched }
 }
 
@@ -223,7 +226,7 @@ extension Column {
     /// Sets the text of the cells, instead of their formatted value. Nil is shown as "not provided".
     package func written(_ text: @escaping Read<String?>) -> Self { drawn { item, _ in text(item) } }
 
-    /// A text for the cell that depends on the column's width.
+    /// Sets the text of the cells, for text that depends on the column's width.
     package func drawn(_ text: @escaping @Sendable (Item, _ width: Int) -> String?) -> Self {
         with { $0.text = { text($0, $1) ?? Figures.notProvided } }
     }
@@ -236,7 +239,8 @@ extension Column {
         }
     }
 
-    /// Words that replace the letters of the cells if the table has room for those of all rows.
+    /// Sets the full words that replace the abbreviations in the cells, if the column is wide enough for them in every
+    /// row.
     package func spelled(_ words: @escaping Read<[String?]>) -> Self {
         drawn { [text] item, width in
             let spelled = width == .max ? words(item).compactMap { $0 } : []
@@ -244,7 +248,7 @@ extension Column {
         }.with { $0.layout.isSpelled = true }
     }
 
-    /// The role of the cell; nil keeps the role that the cell has.
+    /// Sets the theme role of each cell. If `role` returns nil, the cell keeps its previous role.
     package func styled(_ role: @escaping Read<ThemeRole?>) -> Self {
         with { $0.role = { [plain = self.role] in role($0) ?? plain($0) } }
     }
@@ -256,7 +260,7 @@ extension Column {
     /// Dims the cell if its number is 0 or not provided.
     package var dimmedIfZero: Self { styled(.dim) { [value] in value?($0) ?? .number(0) == .number(0) } }
 
-    /// The same column for a type that contains an item.
+    /// Adapts the column to another row type, from which `item` extracts the original item.
     package func reading<Outer>(_ item: @escaping @Sendable (Outer) -> Item) -> Column<Outer> {
         Column<Outer>(
             title: title, meaning: meaning, layout: layout, kind: kind,

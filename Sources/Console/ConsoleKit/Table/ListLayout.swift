@@ -1,22 +1,23 @@
 package import WarrenTerminal
 
-/// The box of a list, and the area below it that describes the selected row. A short list gives all its spare rows to
-/// that area.
+/// The layout of a list panel: the box with the list, and below it a preview that describes the selected row. The
+/// preview gets all the rows that a short list does not need.
 package struct ListLayout: Hashable, Sendable {
     /// A panel of at least this many rows reserves room for the details of the selected row, not just for one sentence.
     package static let previewHeight = 32
 
     /// The list with its border.
     package let box: Rect
-    /// The area of the selected row; nil if the list is empty or the panel is too low.
+    /// The area that describes the selected row; nil if the list is empty or the panel is too short.
     package let preview: Rect?
 
-    /// The column heads and the rows. The mark of the selection stands next to the left border.
+    /// The area of the column headers and the rows. It starts next to the left border, where the selection marker is
+    /// drawn.
     package var table: Rect { Rect(column: 1, row: 1, columns: box.columns - 3, rows: box.rows - 2) }
-    /// How many rows fit under the heads.
+    /// How many rows fit under the column headers.
     package var rowCount: Int { max(0, table.rows - 1) }
 
-    /// How many rows are reserved for the selected row, however long the list is.
+    /// How many screen rows are reserved for the preview, however long the list is.
     private static func reservedRows(inPanelOf rows: Int) -> Int {
         if rows >= previewHeight { return 14 }
         if rows >= 12 { return 4 }
@@ -25,9 +26,10 @@ package struct ListLayout: Hashable, Sendable {
 
     /// The layout for `count` rows in a panel of a size.
     package init(_ size: Size, count: Int) {
-        let kept = Self.reservedRows(inPanelOf: size.rows)
-        // Two borders and the heads take three rows.
-        let height = count == 0 || kept == 0 ? size.rows : min(size.rows - kept, min(count, size.rows) + 3)
+        let previewRows = Self.reservedRows(inPanelOf: size.rows)
+        // The two borders and the column headers take three rows.
+        let height =
+            count == 0 || previewRows == 0 ? size.rows : min(size.rows - previewRows, min(count, size.rows) + 3)
         box = Rect(size).top(height)
         preview = height < size.rows ? Rect(size).below(height) : nil
     }

@@ -21,7 +21,7 @@ package struct RowWindow: Hashable, Sendable {
         if !keepsRowInPlace || line == nil { line = cursor - top }
     }
 
-    /// The first row to show in a window of another height.
+    /// The first row that would be visible at the given height. This does not change the window.
     package func top(cursor: Int, count: Int, height: Int) -> Int {
         Self.top(previous: top, selected: cursor, visible: height, count: count)
     }

@@ -4,15 +4,16 @@ import WarrenTerminal
 /// full titles, then to further columns, and last to texts that would be truncated.
 extension Table {
     private static var standardWidth: Int { 80 }
-    /// From this width on, the columns up to ``mainPriority`` are kept even if a name must be cut for them.
+    /// In a table at least this wide, columns with a priority number up to ``mainPriority`` are kept even if names must
+    /// be truncated to make room.
     private static var narrowWidth: Int { 70 }
     private static var mainPriority: Int { 1 }
-    /// A text does not push other columns out for more than this width.
+    /// The maximum width to which a text column may grow at the expense of other columns.
     private static var maxTextWidth: Int { 32 }
-    /// The name of a queue does not push other columns out for more than this width.
+    /// The maximum width to which a ``Column/keptWhole`` name column may grow at the expense of other columns.
     private static var maxNameWidth: Int { 64 }
-    /// A text column up to this width holds states. It never gives up its spare cells, so that the table does not shift
-    /// when a state changes.
+    /// A text column up to this width is assumed to show a state, such as "running". It never gives up unused width, so
+    /// that the table does not shift when a state changes.
     private static var stateWidth: Int { 8 }
     private static var maxChartWidth: Int { 24 }
     /// The maximum padding that a column gets beyond the width that it needs.
@@ -55,8 +56,8 @@ extension Table {
         return column.wholeTitle == column.title ? 0 : column.wholeTitle.count + (sort?.column == index ? 1 : 0)
     }
 
-    /// The places in `order` of the columns that are shown. Of those that have no room, the highest priority number is
-    /// dropped first, and among equal ones the rightmost.
+    /// The positions in `order` of the columns that fit. Columns are dropped until the rest fit: the highest priority
+    /// number first, and the rightmost first among equals.
     private func places(_ widths: [Int], width: Int) -> [Int] {
         let order = order
         let dropsFromRight = showsAllColumns || chosen != nil
@@ -71,52 +72,59 @@ extension Table {
             return dropsFromRight ? place + 1 : columns[index].layout.priority
         }
         while spare(widths, shown, width: width) < 0,
-            let least = shown.max(by: { (priorities[$0], $0) < (priorities[$1], $1) }), priorities[least] > 0
+            let leastImportant = shown.max(by: { (priorities[$0], $0) < (priorities[$1], $1) }),
+            priorities[leastImportant] > 0
         {
-            shown.removeAll { $0 == least }
+            shown.removeAll { $0 == leastImportant }
         }
         return shown
     }
 
-    /// The cells that are left over. Each column has one cell before it: a blank, or the mark of the row.
+    /// The width that these columns leave unused; negative if they do not fit. Each column takes one extra cell on its
+    /// left, for a space or the row's marker.
     private func spare(_ widths: [Int], _ places: [Int], width: Int) -> Int {
         places.reduce(width) { $0 - widths[$1] - 1 }
     }
 
+    /// The initial column widths, in display order. Columns are widened for long texts and full titles, as far as that
+    /// pushes out no column that an 80-column screen would show.
     private func widthsWithWords(width: Int) -> [Int] {
         let order = order
-        let narrow = min(width, Self.standardWidth)
+        let baseWidth = min(width, Self.standardWidth)
         let isWide = width > Self.standardWidth
-        let least = order.map { columns[$0].layout.width(in: narrow) }
-        var essential = places(least, width: narrow)
+        let minWidths = order.map { columns[$0].layout.width(in: baseWidth) }
+        var essential = places(minWidths, width: baseWidth)
         var widths = order.map { columns[$0].layout.width(in: width) }
+        // Size the name column first, because its width decides which other columns still fit.
         if let name = order.firstIndex(where: { columns[$0].isName }) {
-            var room = max(least[name] + spare(least, essential, width: narrow), isWide ? width / 2 - 20 : 0)
+            var nameLimit = max(
+                minWidths[name] + spare(minWidths, essential, width: baseWidth), isWide ? width / 2 - 20 : 0)
             if columns[order[name]].layout.keepsWhole {
                 let lastKept = width < Self.narrowWidth ? 0 : Self.mainPriority
                 let indispensable = order.indices.filter {
                     $0 != name && columns[order[$0]].layout.priority <= lastKept
                 }
-                room = max(room, min(Self.maxNameWidth, spare(widths, indispensable, width: width) - 1))
+                nameLimit = max(nameLimit, min(Self.maxNameWidth, spare(widths, indispensable, width: width) - 1))
             }
-            widths[name] = max(least[name], min(longest(order[name]), room))
+            widths[name] = max(minWidths[name], min(longest(order[name]), nameLimit))
             essential = places(widths, width: width).filter(essential.contains)
         }
         let wanted = order.indices.map { place -> Int in
             let column = columns[order[place]]
-            let own = widths[place]
-            if column.isName { return own }
-            if column.layout.leads { return max(own, min(longest(order[place]), width / 12)) }
-            // A wide table keeps room for the mark of the sort order.
-            let head =
+            let currentWidth = widths[place]
+            if column.isName { return currentWidth }
+            if column.layout.leads { return max(currentWidth, min(longest(order[place]), width / 12)) }
+            // A wide table reserves one cell for the sort arrow, even if it is not sorted by this column.
+            let titleWidth =
                 isWide && column.wholeTitle != column.title
                 ? column.wholeTitle.count + 1 : wholeTitleWidth(order[place])
-            guard column.holdsText else { return max(own, head) }
+            guard column.holdsText else { return max(currentWidth, titleWidth) }
             // A narrow column keeps its width, so that the table does not shift when a state changes.
-            let floor = isWide && own > 12 ? column.title.count + 1 : own
-            return max(floor, head, min(longest(order[place]), max(own, Self.maxTextWidth)))
+            let floor = isWide && currentWidth > 12 ? column.title.count + 1 : currentWidth
+            return max(floor, titleWidth, min(longest(order[place]), max(currentWidth, Self.maxTextWidth)))
         }
         var spare = spare(widths, essential, width: width)
+        // Grant the smallest increases first. An essential column grows only if there is enough spare width.
         for place in order.indices.sorted(by: { wanted[$0] - widths[$0] < wanted[$1] - widths[$1] }) {
             if essential.contains(place) {
                 guard wanted[place] - widths[place] <= max(0, spare) else { continue }
@@ -129,24 +137,24 @@ extension Table {
         return widths
     }
 
-    /// Uses the unneeded width of text columns to spell out abbreviated titles, starting with the title that needs the
-    /// least.
+    /// Takes unused width from text columns to spell out abbreviated titles, starting with the title that needs the
+    /// least extra width.
     private func makeRoomForWholeTitles(_ widths: inout [Int], width: Int) {
         let order = order
         let shown = places(widths, width: width)
         var spare = max(0, spare(widths, shown, width: width))
-        var blanks = order.indices.map { place -> Int in
+        var unusedWidths = order.indices.map { place -> Int in
             let index = order[place]
             let column = columns[order[place]]
             guard shown.contains(place), column.holdsText, widths[place] > Self.stateWidth else { return 0 }
             return max(0, widths[place] - max(longest(index), column.wholeTitle.count + 1))
         }
         let lacks = shown.map { ($0, wholeTitleWidth(order[$0]) - widths[$0]) }.filter { $0.1 > 0 }
-        for (place, lack) in lacks.sorted(by: { $0.1 < $1.1 }) where lack <= blanks.reduce(spare, +) {
+        for (place, lack) in lacks.sorted(by: { $0.1 < $1.1 }) where lack <= unusedWidths.reduce(spare, +) {
             widths[place] += lack
             spare -= lack
-            while spare < 0, let donor = blanks.indices.max(by: { blanks[$0] < blanks[$1] }) {
-                blanks[donor] -= 1
+            while spare < 0, let donor = unusedWidths.indices.max(by: { unusedWidths[$0] < unusedWidths[$1] }) {
+                unusedWidths[donor] -= 1
                 widths[donor] -= 1
                 spare += 1
             }
@@ -159,7 +167,8 @@ extension Table {
         let order = order
         let shown = places(widths, width: width)
         var spare = max(0, spare(widths, shown, width: width))
-        /// Starts with the column that needs the least, so that one very long text does not take all the room.
+        /// Widens each column towards its `wanted` width. The column that needs the least comes first, so that one very
+        /// long text does not take all the room.
         func widen(_ wanted: (Column<Item>, _ longest: Int, _ own: Int) -> Int) {
             let lacks = shown.map { ($0, wanted(columns[order[$0]], longest(order[$0]), widths[$0]) - widths[$0]) }
                 .filter { $0.1 > 0 }.sorted { $0.1 < $1.1 }

@@ -1,22 +1,23 @@
 import WarrenBasics
 package import WarrenTerminal
 
-/// Draws items in columns, into any rectangle. Any choice and order of columns makes a table.
+/// Draws items as a table in any rectangle, with any selection and order of columns.
 package struct Table<Item> {
     /// All columns. Every column index in this type's interface refers to this array.
     let columns: [Column<Item>]
     /// The width of the longest cell in each column; see ``longestCells(of:in:)``.
     let longestCells: [Int]
-    /// The columns that the user has chosen, from the left; nil for all. Without room the last ones are dropped.
+    /// The columns that the user has chosen, from left to right; nil for all. If they do not fit, the last ones are
+    /// dropped.
     package var chosen: [Int]?
-    /// The column that the items are sorted by, for the mark in its head.
+    /// The column that the items are sorted by, whose header gets an arrow.
     package var sort: (column: Int, isDescending: Bool)?
     /// How many columns are scrolled out at the left.
     package var firstColumn = 0
     /// Whether a table that is too narrow drops its rightmost columns, which scrolling can reach, instead of its least
     /// important ones.
     package var showsAllColumns = false
-    /// Makes a text fit a width before the table has to cut it.
+    /// Abbreviates the text of a cell for a width. The table truncates whatever is still too long.
     package var shorten: (String, _ width: Int) -> String = { text, _ in text }
 
     /// The columns that are left out to make room for the name.
@@ -52,8 +53,8 @@ package struct Table<Item> {
         }
     }
 
-    /// All items as lines of text under the heads, with every column and no cut. Pictures are left out, an empty cell is "-",
-    /// and columns are at least two spaces apart.
+    /// All items as plain text, under a header line and without truncation. Chart columns are left out, an empty cell
+    /// is "-", and columns are at least two spaces apart.
     package func plainLines(_ items: [Item]) -> [String] {
         let shown = order.map { columns[$0] }.filter { !$0.layout.isChart }
         let cells = shown.map { column -> [String] in
@@ -67,8 +68,8 @@ package struct Table<Item> {
         }
     }
 
-    /// Draws the heads, and the first items that fit; it reads no others. The first cell of a row shows `>` if it is
-    /// selected and `*` if it is marked. `selected` counts from the first item, and `isOld` greys all cells.
+    /// Draws the column headers and as many items as fit, without reading the rest of `items`. A row starts with `>` if
+    /// it is selected and `*` if it is marked. `selected` is an offset into `items`, and `isOld` greys out all cells.
     package func draw(
         _ items: some Sequence<Item>, in area: Rect, selected: Int? = nil, isOld: Bool = false,
         isMarked: (Item) -> Bool = { _ in false }, _ canvas: inout Canvas
@@ -130,7 +131,8 @@ package struct Table<Item> {
         _ column: Column<Item>, _ items: [Item], in area: Rect, selected: Int?, isOld: Bool, _ canvas: inout Canvas
     ) {
         guard let series = column.series else { return }
-        // A reversed trend would be hard to read.
+        // If the theme shows the selection in reverse video, do not highlight the sparkline, because it would be hard
+        // to read.
         let selected = canvas.style(.selection).attributes.contains(.reverse) ? nil : selected
         for (row, item) in items.enumerated() {
             canvas.putTrend(

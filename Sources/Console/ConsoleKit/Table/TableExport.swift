@@ -1,8 +1,8 @@
 /// A list as a table for other programs: comma-separated values (RFC 4180) with exact numbers.
 package struct TableExport: Hashable, Sendable {
-    /// What it lists, for the file's name: "queues".
+    /// The kind of objects in the table, such as "queues". It is used in the file name.
     package var name: String
-    /// The heads of the columns.
+    /// The column headers.
     package var heads: [String]
     /// The rows, a cell for each column; empty if a value is not provided.
     package var rows: [[String]]
@@ -13,7 +13,7 @@ package struct TableExport: Hashable, Sendable {
         self.rows = rows
     }
 
-    /// The values of items in columns. The heads are their titles in lower case.
+    /// Exports the values of `items` in `columns`. The headers are the column titles in lower case.
     package init<Item>(name: String, columns: [Column<Item>], items: [Item]) {
         self.init(
             name: name, heads: columns.map { $0.title.lowercased() },

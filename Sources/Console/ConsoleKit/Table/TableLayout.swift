@@ -4,7 +4,7 @@ package struct TableLayout: Hashable, Sendable {
     package struct Place: Hashable, Sendable {
         /// Its index in the table's columns.
         package let index: Int
-        /// Its first cell, from the table's left edge.
+        /// The offset of the column from the table's left edge, in cells.
         let column: Int
         let width: Int
         /// The whole title if there is room for it, otherwise the short one.
@@ -16,7 +16,7 @@ package struct TableLayout: Hashable, Sendable {
     /// How many columns had no room. Those that are scrolled out at the left do not count.
     package let dropped: Int
 
-    /// The index of the column at a distance from the table's left edge, to find out which head was clicked.
+    /// The index of the column at an offset from the table's left edge, to find out which header was clicked.
     package func index(at column: Int) -> Int? {
         places.first { column >= $0.column && column < $0.column + $0.width }?.index
     }

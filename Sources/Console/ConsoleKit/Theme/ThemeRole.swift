@@ -2,13 +2,13 @@
 ///
 /// Each colour has one meaning. `good`, `warning` and `critical` show a state, and no other role uses their colours.
 package enum ThemeRole: String, CaseIterable, Sendable {
-    /// Ordinary text, and the background of everything that names none.
+    /// Ordinary text. Its background is also the default for roles that specify none.
     case text
-    /// Less important text: units, hints, what is not provided.
+    /// Less important text: units, hints, and placeholders for missing values.
     case dim
     /// The endpoint's name and the panel that is open.
     case title
-    /// Column heads and labels.
+    /// Column headers and labels.
     case header
     /// Lines between parts.
     case rule
@@ -55,7 +55,8 @@ package enum ThemeRole: String, CaseIterable, Sendable {
     /// Colours that tell the lines of one chart apart.
     package static let series: [ThemeRole] = [.publish, .deliver, .depth, .ack, .text]
 
-    /// The earlier role whose look this role gets if a theme file leaves it out; `nil` if a file must have the role.
+    /// The role whose look is used if a theme file omits this role; nil if this role is required. The fallback must be
+    /// declared before this role, because roles are read in order.
     package var fallback: ThemeRole? {
         switch self {
         case .confirm, .meter: .publish

@@ -13,7 +13,7 @@ package final class Action: Sendable {
     package let label: String
     /// One line, for the help.
     package let description: String
-    /// Where it applies, besides the panels that name it.
+    /// Where the action is available, in addition to the panels that list it explicitly.
     package let scope: Scope
     /// The heading under which the help lists it.
     package let group: Group
@@ -23,11 +23,12 @@ package final class Action: Sendable {
     package let needsSelection: Bool
     /// Further conditions. If one is not met, the action is greyed out and pressing its key shows the reason.
     package let needs: [Precondition]
-    /// Its place in the footer, the smallest first; `nil` keeps it out.
+    /// Its position in the footer, the lowest rank first; nil if the footer does not show it.
     package let footerRank: Int?
-    /// The panels whose objects its command takes by name: `:delete NAME`.
+    /// Whether its command accepts the name of an object, as in `:delete NAME`, and what it does with that object.
     package let naming: Naming
-    /// The action that runs instead on the selected object, with its own conditions; nil if none does.
+    /// Returns another action to run in place of this one for the current selection, or nil. That action's own
+    /// conditions then apply.
     package let standIn: @Sendable (any PanelContext) -> Action?
     /// How it moves a selection; nil if it moves none.
     package let step: Step?
@@ -61,12 +62,12 @@ package final class Action: Sendable {
     /// Where an action is available, if it does not belong to particular panels.
     package enum Scope: Sendable { case panelsThatNameIt, everywhere, lists, details, listsAndDetails }
 
-    /// Which objects a command can name.
+    /// What an action's command does with an object name that follows it.
     package enum Naming: Sendable {
         case none
         /// The command opens the object, then runs the action on it.
         case target
-        /// The command only opens an object of the panel that has the action's name.
+        /// The action shows a panel, and the command only opens the named object in that panel.
         case object
     }
 
@@ -83,7 +84,7 @@ package final class Action: Sendable {
     package enum Step: Sendable {
         case up, down, pageUp, pageDown, first, last
 
-        /// The number of lines in a window of some height; negative for up.
+        /// How many lines the selection moves in a window of the given height; negative for up.
         package func lines(height: Int) -> Int {
             switch self {
             case .up: -1

@@ -2,7 +2,7 @@ import WarrenTerminal
 
 /// Actions that control the console itself.
 extension Action {
-    /// These come last in the help.
+    /// All console actions, in the order in which they appear at the end of the help.
     package static let console: [Action] = [
         .stopMove, .pause, .past, .future, .faster, .savePast, .copy, .export, .refresh, .interval, .panels, .actions,
         .command,

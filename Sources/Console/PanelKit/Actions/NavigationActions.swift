@@ -2,8 +2,8 @@ import WarrenTerminal
 
 /// Actions that move the selection and arrange a list.
 extension Action {
-    /// These come first in the help. The actions for marking rows are not included, because a panel that supports marks
-    /// lists them itself.
+    /// The navigation actions, in the order in which they appear at the top of the help. The actions for marking rows
+    /// are not included, because a panel that supports marks lists them itself.
     package static let navigation: [Action] = [
         .open, .back, .lastView, .up, .down, .pageUp, .pageDown, .first, .last, .columnsLeft, .columnsRight, .nextPane,
         .previousPane, .filter, .problemsOnly, .sortMenu, .sortLeft, .sortRight, .sortInvert, .allColumns,

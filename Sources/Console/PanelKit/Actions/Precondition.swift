@@ -2,7 +2,8 @@ package import WarrenManagementModel
 import WarrenMonitor
 import WarrenRecording
 
-/// A condition for an action. The footer, the menu, the help, the command line and the key all show the same reason.
+/// A condition for an action. If it is not met, the user sees the same reason in the footer, the menu and the help, and
+/// when they try the command or the key.
 package struct Precondition: Sendable {
     /// Why the condition is not met; nil if it is.
     package let refusal: @Sendable (any PanelContext) -> String?

@@ -13,7 +13,7 @@ package struct BlastRadius: Sendable {
     package var lostMessages: Int?
     /// Whether the user must type the object's name, however few messages are lost.
     package var needsTypedName: Bool
-    /// Whether the broker accepts the conditions among the ``Mutation/options`` for this object.
+    /// Whether the broker supports conditional ``Mutation/options``, such as "only if it is empty", for this object.
     package var allowsOptions: Bool
     /// How to undo the change; nil if that is not possible.
     package var undo: Undo?
@@ -21,9 +21,9 @@ package struct BlastRadius: Sendable {
     package var effects: SideEffects
     /// What may be lost, delayed or duplicated, in whole sentences.
     package var warnings: [String]
-    /// When it was read, in the monitor's time.
+    /// When this information was read, on the monitor's clock.
     package var readAt: Duration
-    /// How much older the broker's own statistics may be.
+    /// How often the broker updates its statistics. The figures may have been this old already when they were read.
     package var statisticsInterval: Duration
     /// Describes what the change will do, in full sentences. `age` says how old the figures are.
     package let describe: @Sendable (_ age: String) -> [String]
@@ -44,7 +44,7 @@ package struct BlastRadius: Sendable {
         self.describe = describe
     }
 
-    /// What the change will do, with the age of the figures at a time.
+    /// Describes what the change will do, including how old the figures are at `now`.
     package func phrases(at now: Duration) -> [Phrase] {
         let age = "\(Figures.age(max(.zero, now - readAt))) old"
         let lag = statisticsInterval > .zero ? ", statistics update every \(Figures.age(statisticsInterval))" : ""

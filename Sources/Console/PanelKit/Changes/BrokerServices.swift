@@ -7,19 +7,19 @@ package import WarrenMonitor
 /// What a mutation or a request can use on one broker.
 package struct BrokerServices: Sendable {
     package let endpoint: PollingClient.Endpoint
-    /// Runs the probe.
+    /// The client that polls the broker. It also runs the confirm probe.
     package let monitor: PollingClient
-    /// The two AMQP clients; nil if no AMQP address is known.
+    /// The AMQP clients that measure confirms and move messages; nil if no AMQP address is known.
     package var probe: (any ConfirmProbing)?
     package var mover: (any MessageMoving)?
     /// Reads the definitions of another broker; nil if this console cannot reach one.
     package var otherBrokers: OtherBroker.Reader?
     /// Reports the figures of a context periodically, until the task is cancelled.
     package var watchContext: Watch
-    /// Run drills on this broker, and on a throw-away cluster.
+    /// The drill runners: `here` uses this broker, and `apart` uses a temporary cluster.
     package var drills: (here: (any DrillRunning)?, apart: (any DrillRunning)?)
     package var workers: Workers
-    /// Receives progress and answers.
+    /// Sends progress and results back to the console, as effects for it to apply.
     package var post: @Sendable ([PanelEffect]) -> Void
 
     package init(

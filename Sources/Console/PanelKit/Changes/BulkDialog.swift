@@ -31,10 +31,10 @@ package struct BulkDialog: Sendable {
     package let title: String
     package let button: String
     package private(set) var variant: Variant
-    /// What the switch "keep a copy" changes to; nil if there is no such switch.
+    /// The variant that becomes active when the user toggles "keep a copy"; nil if the dialog has no such switch.
     package private(set) var alternative: Variant?
     package private(set) var keepsCopies = false
-    /// One line for each object. They come last, because there may be many.
+    /// One line for each affected object. The dialog shows these lines last, because there may be many.
     package var objects: [String] = []
     /// When the figures in the description were read; nil if it has none.
     private let listedAt: Duration?
@@ -113,6 +113,7 @@ package struct BulkDialog: Sendable {
         case (.backTab, _), (.up, _), (.left, .confirm): move(-1)
         case (" ", .option), (.enter, .option):
             guard let other = alternative else { break }
+            // Swap the two variants, and discard the side effects and the typed number of the previous one.
             alternative = variant
             variant = other
             keepsCopies.toggle()

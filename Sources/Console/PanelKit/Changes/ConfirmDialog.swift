@@ -6,8 +6,9 @@ package import WarrenTerminal
 
 /// The dialog that confirms a change.
 ///
-/// The focus starts on Cancel, so `y`, or Tab and Enter, confirm. If many messages would be lost, the user must type
-/// the queue's name. Neither pasted text nor the key that opened the dialog confirms (`Duration.confirmDelay`).
+/// The focus starts on Cancel, so the user confirms with `y`, or with Tab and then Enter. If many messages would be
+/// lost, the user must type the queue's name. Neither pasted text nor a repeat of the key that opened the dialog can
+/// confirm it (see `Duration.confirmDelay`).
 package struct ConfirmDialog: Sendable {
     /// If the object was read longer ago than this, it is read again.
     static let maxRadiusAge: Duration = .seconds(5)
@@ -18,7 +19,7 @@ package struct ConfirmDialog: Sendable {
     /// Why the name must be typed: many messages would be lost, their number is unknown, or the change always asks.
     package enum TypingReason: Hashable, Sendable { case manyMessages, unknown, always }
 
-    /// What is known of the object.
+    /// The state of the request that reads what the change would affect.
     package enum Lookup: Sendable {
         /// It is being read.
         case pending
@@ -43,7 +44,7 @@ package struct ConfirmDialog: Sendable {
     package var ticket: Ticket
     package private(set) var lookup = Lookup.pending
     private(set) var isReadingAgain = false
-    /// Whether a switch has replaced the change, and the object has not been read again since.
+    /// Whether the user has toggled an option that alters the change, and the object has not been read again since.
     private var isSwitched = false
     package private(set) var focus = Focus.cancel
     package private(set) var typedName = TextField()
@@ -72,8 +73,8 @@ package struct ConfirmDialog: Sendable {
         return mutation.options.filter { radius.allowsOptions || !$0.isCondition }
     }
 
-    /// The index of the first switch that is not a condition, such as "keep a copy". Space toggles it while a button
-    /// has the focus, because Tab reaches the buttons first.
+    /// The index of the "keep a copy" switch, or of any other first switch that is not a condition. As a shortcut,
+    /// Space toggles it while a button has the focus, because Tab reaches the buttons first.
     package var copyOption: Int? { stops.contains(.name) ? nil : options.firstIndex { !$0.isCondition } }
 
     /// The change to send, with the way to undo it.
@@ -81,7 +82,7 @@ package struct ConfirmDialog: Sendable {
         if case .known(let radius) = lookup { mutation.confirmed(after: radius) } else { mutation }
     }
 
-    /// What can have the focus now, in the order of Tab.
+    /// The controls that can currently have the focus, in tab order.
     package var stops: [Focus] {
         var stops: [Focus] = [.cancel]
         if case .failed = lookup { return stops }
@@ -167,7 +168,7 @@ package struct ConfirmDialog: Sendable {
             return now - openedAt >= .confirmDelay && canConfirm && !isOutdated(at: now) ? .confirmed : .stays
         case ("n", _) where takesYes: return .cancelled
         case (_, .name): typedName.handle(key)
-        // The dialog asks for the name while the focus is still on Cancel.
+        // The focus starts on Cancel even if the name is required, so typing a character moves it to the name field.
         case (.character, .cancel) where stops.contains(.name) && now - openedAt >= .confirmDelay:
             focus = .name
             typedName.handle(key)
@@ -181,6 +182,7 @@ package struct ConfirmDialog: Sendable {
             let option = options[index]
             mutation = option.toggled()
             if option.isCondition { break }
+            // The option alters what the change does, so discard what was read and read the object again.
             lookup = .pending
             typingReason = nil
             typedName = TextField()

@@ -2,7 +2,8 @@ import WarrenChanges
 import WarrenDiagnosis
 package import WarrenManagementModel
 
-/// The state of the broker that shows that a change was carried out.
+/// The broker state that proves that a change was carried out. It is checked if the broker did not respond to the
+/// change.
 package enum Evidence: Sendable {
     case queue(QueueID, exists: Bool)
     case emptyQueue(QueueID)
@@ -13,7 +14,7 @@ package enum Evidence: Sendable {
     case setting(Setting)
     case user(String)
     case vhost(String)
-    /// The confirmation no longer finds the object.
+    /// The object no longer exists: ``Mutation/readBlastRadius`` fails with "not found".
     case targetIsGone
 }
 
@@ -56,6 +57,7 @@ extension Mutation {
         case .user(let name): return try await !endpoint.configuring.settings([.user], vhost: nil, name: name).isEmpty
         case .vhost(let name): return try await endpoint.vhosts().contains { $0.name.exact == name.exact }
         case .targetIsGone:
+            // This throws `notFound` if the object is gone, which `isDone(at:)` treats as success.
             _ = try await readBlastRadius(endpoint, .empty)
             return false
         }

@@ -46,7 +46,7 @@ package struct LimitChanges: Hashable, Sendable {
         }
     }
 
-    /// Reads those fields of a form that are limits.
+    /// Compares the form's limit fields, listed in `names`, with the current limits in `known`.
     package init(_ fields: [Form.Field], _ names: [String], of owner: String, known: [String: Int]) throws(Form.Problem)
     {
         for name in names {
@@ -116,7 +116,7 @@ extension Form {
 }
 
 extension PanelEffect {
-    /// Opens a form that edits some texts, unless a field would silently drop a part of one.
+    /// Opens a form for editing `texts`. Refuses instead if a text field would silently drop part of one of them.
     package static func form(_ form: Form, editing texts: [String]) -> Self {
         texts.allSatisfy(Form.Field.holds)
             ? .form(form) : .refuse("The form cannot edit this: a value contains control characters or is too long.")

@@ -13,16 +13,20 @@ package struct Mutation: Sendable {
     package let words: Words
     /// The object that is changed. Its vhost is empty if it belongs to none, such as a connection.
     package let target: ObjectID
-    /// What it does to the broker, for the check of its ``SideEffects``. Empty only if it leaves the broker as it is.
+    /// The individual changes that it makes, from which its ``SideEffects`` are computed. Empty only if it does not
+    /// change the broker.
     package var changes: [Change]
     package var kind: Kind
     /// Its settings for the action log. They never include a message body, which may be confidential.
     package var logged: [String: JSONValue]
-    /// What is sent, if ``logged`` leaves out a part of it. Only used to compare two changes.
+    /// The complete request, for changes whose ``logged`` settings omit a part of it. It is used only to compare two
+    /// changes.
     package var request: (any Hashable & Sendable)?
-    /// Reads the object itself, and says what happens to it. ``readAnew(_:)`` adds the side effects to the result.
+    /// Reads the target object and describes what will happen to it. ``readAnew(_:)`` adds the side effects on other
+    /// objects.
     package var readBlastRadius: Describe
-    /// Whether its form shows the result of ``readBlastRadius`` itself, which then replaces a confirmation.
+    /// Whether the change's form previews the result of ``readBlastRadius``, so that no separate confirmation is
+    /// needed.
     package var hasPreview: Bool
     /// Switches in the confirmation.
     package var options: [Option]
@@ -44,11 +48,12 @@ package struct Mutation: Sendable {
     package var onlyReads: Bool
     /// Whether ``perform`` connects over AMQP, so that the confirmation names that address.
     package var usesAMQP: Bool
-    /// What kind of long work it is; nil if it cannot be stopped. ``PanelEffect/stop(_:)`` and quitting cancel ``perform``.
+    /// The kind of job, if the change is long-running and can be stopped; otherwise nil. ``PanelEffect/stop(_:)`` and
+    /// quitting cancel a job's ``perform``.
     package var job: Job?
-    /// What the console does after the status message was written.
+    /// What the console does when the change has ended, after it has set the status message.
     package var didEnd: @Sendable (any PanelContext, Result<MutationResult, EndpointError>) -> [PanelEffect]
-    /// The object that the change creates. After a form its row is selected.
+    /// The object that the change creates. If the change came from a form, the new object's row is then selected.
     package var creates: ObjectRef?
     /// The object that no longer exists after the change. Its detail is closed.
     package var removes: ObjectRef?
@@ -94,7 +99,7 @@ package struct Mutation: Sendable {
     package typealias Describe = @Sendable (any Inspecting, SideEffects) async throws(EndpointError) -> BlastRadius
     package typealias Work = @Sendable (BrokerServices) async throws(EndpointError) -> MutationResult
 
-    /// The changes that other parts of the console must recognise, however they are carried out.
+    /// Identifies the changes that other parts of the console treat specially, regardless of how they are carried out.
     package enum Kind: Sendable { case purge, conversion, other }
 
     /// Work that takes long, and that ends cleanly when it is cancelled. One of each kind runs at a time.
@@ -138,8 +143,9 @@ package struct Mutation: Sendable {
     package struct Option: Sendable {
         package let label: String
         package let isOn: Bool
-        /// A condition is offered only if the broker accepts it (``BlastRadius/allowsOptions``). Any other switch changes
-        /// what happens, so the object is read again.
+        /// Whether the switch only makes the change conditional. Such a switch is offered only if the broker supports
+        /// it (``BlastRadius/allowsOptions``). Any other switch alters what the change does, so toggling it reads the
+        /// object again.
         package var isCondition: Bool
         /// The same change with this switch toggled.
         package let toggled: @Sendable () -> Mutation
@@ -152,7 +158,7 @@ package struct Mutation: Sendable {
         }
     }
 
-    /// The change to send after the user has confirmed what was read.
+    /// The change to send once the user has confirmed `radius`. It includes the undo from `radius`.
     package func confirmed(after radius: BlastRadius) -> Mutation {
         var confirmed = self
         confirmed.undo = radius.undo
@@ -220,8 +226,8 @@ package struct Undo: Sendable {
         self.refusal = refusal
     }
 
-    /// Whether this undo makes another one unnecessary. An undo with its own safety copy is still needed, because it
-    /// restores different messages.
+    /// Whether completing this undo makes `other` unnecessary. If `other` restores a different safety copy, it is still
+    /// needed, because that copy holds different messages.
     package func settles(_ other: Undo) -> Bool {
         guard other.target == target else { return false }
         return other.steps.allSatisfy { $0.job == nil || steps.contains($0) }

@@ -1,16 +1,16 @@
 import Synchronization
 
-/// Something that a panel asks of the runner besides polls and mutations. Its answers come back through
+/// Work that a panel asks the runner to do, other than polling or a ``Mutation``. The results come back through
 /// ``BrokerServices/post``.
 package protocol PanelRequest: Hashable, Sendable {
     /// Starts the work and returns immediately, because it is called on the thread that draws the screen.
     func send(_ context: BrokerServices)
 }
 
-/// The tasks of a panel that outlive one request, such as a tail.
+/// Owns a panel's long-running tasks, such as tailing a queue, which outlive a single request.
 package protocol Worker: Sendable {
     init(_ context: BrokerServices)
-    /// The user has asked for new data.
+    /// Called when the user asks for a refresh.
     func refresh()
     /// Cancels the tasks permanently.
     func close()

@@ -6,7 +6,7 @@ package struct ChoiceMenu: PanelDialog {
     package let title: String
     /// What Enter does, for the footer.
     package let verb: String
-    /// The key that has opened the menu. It moves to the next line.
+    /// The key that opened the menu. Pressing it again moves the cursor to the next line.
     package let key: Key
     /// The lines of the menu. If a line's mark is the name of a key, pressing that key selects the line.
     package let choices: [(mark: String, text: String)]

@@ -10,7 +10,8 @@ package protocol Dialog: Sendable {
     var resources: Set<Resource> { get }
     /// Whether the rows keep their order while it is open.
     var freezesRows: Bool { get }
-    /// Whether it prepares a change. Then it closes if the console switches to another endpoint.
+    /// Whether the dialog prepares a change to the broker. Such a dialog closes if the console switches to another
+    /// endpoint.
     var preparesChange: Bool { get }
     /// Whether it is a question that `y` confirms.
     var takesYes: Bool { get }

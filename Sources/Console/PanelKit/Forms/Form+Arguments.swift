@@ -6,8 +6,9 @@ package import WarrenManagementModel
 extension Form {
     /// Reads `name=value` pairs with spaces between them.
     ///
-    /// A known name says which values it takes. For other names, whole numbers and true/false keep their type. A value
-    /// that begins with a quotation mark, `[` or `{` is JSON, and may contain spaces.
+    /// `known` defines the valid values for the names that it contains. For other names, integers and true/false are
+    /// parsed as such, and anything else is a string. A value that begins with a quotation mark, `[` or `{` is JSON,
+    /// and may contain spaces.
     package static func arguments(
         _ text: String, field: FieldKey, known: KnownSettings = KnownSettings()
     ) throws(Problem) -> [String: JSONValue] {
@@ -47,7 +48,7 @@ extension Form {
         }
     }
 
-    /// Arguments as they are typed, in the order of their names. ``arguments(_:field:known:)`` reads them back.
+    /// Formats arguments as `name=value` pairs, sorted by name. ``arguments(_:field:known:)`` parses this format.
     package static func text(of arguments: [String: JSONValue]) -> String {
         arguments.sorted { $0.key < $1.key }.map { name, value in
             if case .string(let text) = value, Field.holds(text), !text.isEmpty, !text.contains(" "),

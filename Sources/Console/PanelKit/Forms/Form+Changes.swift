@@ -4,7 +4,7 @@ import WarrenManagementModel
 import WarrenMonitor
 import WarrenPattern
 
-/// What follows a filled form.
+/// What happens when a form is submitted.
 package enum FormSequel: Sendable {
     /// What the console does after a form that sends no change itself, such as asking for a confirmation.
     package typealias Step = @Sendable (any PanelContext) -> [PanelEffect]
@@ -24,7 +24,7 @@ extension Form {
             sequel: { fields throws(Problem) in .change(try make(fields)) })
     }
 
-    /// A form that leads to another step.
+    /// A form that runs a further step when it is submitted, instead of sending a change.
     package static func leading(
         _ title: String, verb: String, warning: String? = nil, fields: [Field], at now: Duration,
         to step: @escaping @Sendable ([Field]) throws(Problem) -> FormSequel.Step
@@ -63,7 +63,8 @@ extension Form {
         do throws(Pattern.Invalid) {
             _ = try Pattern(expression)
         } catch {
-            // If another broker may accept the expression, let the broker decide.
+            // Do not reject an expression that only Warren's own engine cannot handle, because the broker may accept
+            // it.
             if !error.isOnlyHere { throw Problem(field, "invalid pattern: \(error.problem) at \(error.offset)") }
         }
     }
@@ -83,19 +84,19 @@ extension Form.Field {
 extension Form.Names {
     package static let vhosts = Self { _, _, monitor in monitor.vhosts.value?.map(\.name) ?? [] }
 
-    /// The loaded queues of a vhost; without one, of the vhost in the field "vhost".
+    /// The names of the loaded queues in `vhost` or, if that is nil, in the vhost that is entered in the form.
     package static func queues(in vhost: String? = nil) -> Self {
         Self { _, fields, monitor in names(monitor.queues.value?.items.map(\.id), in: vhost, fields) }
     }
 
-    /// The loaded exchanges of a vhost; without one, of the vhost in the field "vhost".
+    /// The names of the loaded exchanges in `vhost` or, if that is nil, in the vhost that is entered in the form.
     package static func exchanges(in vhost: String? = nil) -> Self {
         Self(resources: [.exchanges]) { _, fields, monitor in
             names(monitor.exchanges.value?.items.map(\.id), in: vhost, fields)
         }
     }
 
-    /// Exchanges or queues, as the other fields say.
+    /// Exchange names if `isExchange` returns true for the form's fields, and queue names otherwise.
     package static func destinations(
         in vhost: String, exchangesIf isExchange: @escaping @Sendable ([Form.Field]) -> Bool
     )

@@ -17,7 +17,7 @@ extension Form {
         package private(set) var hint: String?
         /// Derives the choice from the other fields, until the user makes a choice.
         private var lead: (@Sendable ([Field]) -> String?)?
-        /// The names that the field completes; nil for none.
+        /// The source of the field's completions; nil if it has none.
         package private(set) var names: Names?
         /// Whether the screen shows stars instead of its text.
         package private(set) var isSecret = false
@@ -25,7 +25,7 @@ extension Form {
         private var isSuggestion = false
         /// What the user had typed before completing; nil if the last key did not complete.
         private var stem: String?
-        /// The texts to recall, the next one first.
+        /// Earlier entries that ctrl-p recalls, in the order in which it recalls them.
         private var earlier: [String] = []
 
         private init(_ key: FieldKey, _ value: Value) {
@@ -115,7 +115,8 @@ extension Form {
         /// Maximum characters of a text.
         package static var maxText: Int { 50_000 }
 
-        /// Whether a field keeps a text as it is. Line ends, tabs and what is too long would be dropped silently.
+        /// Whether a text field can hold `text` unchanged. A field silently drops newlines, tabs, and anything beyond
+        /// its maximum length.
         package static func holds(_ text: String) -> Bool { Field.text(FieldKey(""), text).text == text }
 
         package var text: String {
@@ -133,7 +134,7 @@ extension Form {
 
         package var isOn: Bool { if case .flag(true) = value { true } else { false } }
 
-        /// Handles a key that edits the text, chooses or switches.
+        /// Handles a key that edits the text, changes the choice or toggles the flag.
         package mutating func press(_ key: Key) {
             switch value {
             case .text where key == .control("p") && !earlier.isEmpty:
@@ -174,7 +175,7 @@ extension Form {
 
         // MARK: Completion
 
-        /// The typed text in two parts: what completing keeps, and the beginning of a name.
+        /// The typed text, split into the part that completion leaves unchanged and the partial name to complete.
         private var typed: (kept: String, beginning: String) {
             let text = stem ?? text
             guard names?.areWords == true else { return ("", isSuggestion ? "" : text) }
@@ -196,7 +197,7 @@ extension Form {
             return found.filter { $0.hasPrefix(beginning) } + found.filter { !$0.hasPrefix(beginning) }
         }
 
-        /// Takes the first of the completions, or the next one.
+        /// Inserts the first completion or, if the field already shows one of them, the next one.
         package mutating func complete(_ completions: [String]) {
             let texts = completions.map { typed.kept + $0 }
             let next = texts.firstIndex(of: text).map { ($0 + 1) % texts.count } ?? 0
@@ -213,7 +214,7 @@ extension Form {
         package let areWords: Bool
         /// Returns a note about the typed text, which replaces the field's hint.
         package var note: @Sendable (String) -> String?
-        /// The names, given the beginning of one and all fields of the form.
+        /// Returns the possible names, given the partial name that was typed and all fields of the form.
         package let candidates: @Sendable (_ beginning: String, [Field], MonitorState) -> [String]
 
         package init(
@@ -227,7 +228,7 @@ extension Form {
             self.candidates = candidates
         }
 
-        /// The same names in every form.
+        /// A fixed list of names, which depends on neither the form nor the broker.
         package static func fixed(_ names: [String], areWords: Bool = false) -> Names {
             Self(areWords: areWords, candidates: { _, _, _ in names })
         }

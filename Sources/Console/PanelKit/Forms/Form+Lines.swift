@@ -19,7 +19,8 @@ extension Form {
         return [("esc", "cancel"), ("tab", "next"), ("enter", enter)] + edit
     }
 
-    /// Its lines in a dialog of some width. Their number does not depend on the focus, so the fields stay in place.
+    /// The form's lines for a dialog of the given width. The number of lines does not depend on the focus, so that the
+    /// fields stay in place.
     package func lines(_ monitor: MonitorState, width: Int) -> [DialogLine] {
         var lines: [DialogLine] = []
         if let text = refusal?.capitalizedFirst ?? warning {
@@ -40,7 +41,7 @@ extension Form {
     }
 
     private func lines(of field: Field, isFocused: Bool, labelWidth: Int, width: Int) -> [DialogLine] {
-        // A choice is drawn with a blank after its label.
+        // Pad the label to one column less, because a space is added after it.
         let label = TextWidth.padRight(field.label, labelWidth - 1)
         switch field.value {
         case .text(let text):
@@ -68,6 +69,7 @@ extension Form {
         if !completions.isEmpty, completions != [focused?.text] {
             lines.append(.text(TextWidth.cutEnd("→ " + completions.prefix(width).joined(separator: "  "), width), .key))
         }
+        // Pad to the height of the tallest notes of any field, so that the dialog keeps its size when the focus moves.
         let tallest = fields.map { field in
             (field.hint.map { TextWidth.wrap($0, width).count } ?? 0) + (field.names == nil ? 0 : 1)
         }

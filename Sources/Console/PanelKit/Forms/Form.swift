@@ -5,7 +5,7 @@ package import WarrenTerminal
 
 /// A form: text fields, choices and switches, one below the other.
 ///
-/// A filled form gives a ``FormSequel``. Its fields complete names from the lists of the monitor.
+/// Submitting a valid form produces a ``FormSequel``. Text fields can complete names from the monitor's lists.
 package struct Form: Sendable {
     /// What is wrong with the form, and in which field.
     package struct Problem: Error, Hashable {
@@ -23,9 +23,9 @@ package struct Form: Sendable {
     package let warning: String?
     package let verb: String
     package var fields: [Field]
-    /// Whether the work after the form connects over AMQP, so that the form names that address.
+    /// Whether the action that the form starts connects over AMQP. If so, the form shows the AMQP address.
     package private(set) var usesAMQP = false
-    /// Whether the form is about the broker on the screen, and not about another one.
+    /// Whether the form affects the broker that is on the screen. False for a form about another broker.
     package var changesBroker = true
     /// What the change is about, as sentences above the fields.
     package var summary: [String] { summarize(fields) }
@@ -33,11 +33,11 @@ package struct Form: Sendable {
     package private(set) var openedAt: Duration
     /// The index of the focused field. The Cancel button and the submit button follow the last field.
     package private(set) var focus = 0
-    /// Whether the user has tried to send it: from then on, errors are shown.
+    /// Whether the user has tried to submit the form. Errors are shown only after the first attempt.
     package private(set) var wasTried = false
     /// Why the broker did not accept these fields; nil if they were not sent yet.
     package private(set) var refusal: String?
-    /// Checks the fields, and makes what follows from them.
+    /// Validates the fields, and returns what submitting the form does.
     package let make: @Sendable ([Field]) throws(Problem) -> FormSequel
 
     package init(
@@ -53,7 +53,7 @@ package struct Form: Sendable {
         follow()
     }
 
-    /// The same form for work over AMQP.
+    /// A copy of the form with ``usesAMQP`` set.
     package var overAMQP: Self {
         var form = self
         form.usesAMQP = true
@@ -63,13 +63,14 @@ package struct Form: Sendable {
     /// The same form with a ``summary``.
     package func about(_ summary: String) -> Self { about { _ in [summary] } }
 
-    /// The same form with a summary that follows its fields.
+    /// A copy of the form whose ``summary`` is computed from the current values of its fields.
     package func about(_ summarize: @escaping @Sendable ([Field]) -> [String]) -> Self {
         var form = self
         form.summarize = summarize
         return form
     }
 
+    /// The values of ``focus`` for the Cancel button and the submit button.
     package var cancel: Int { fields.count }
     package var submit: Int { fields.count + 1 }
 
@@ -98,7 +99,7 @@ package struct Form: Sendable {
         case done(FormSequel)
     }
 
-    /// Handles a key; nothing is sent in the first moments of the form (`Duration.confirmDelay`).
+    /// Handles a key press. Enter does not submit the form until it has been open for `Duration.confirmDelay`.
     package mutating func press(_ key: Key, _ monitor: MonitorState, at now: Duration) -> Outcome {
         if key == .up || key == .down, focused != nil, fields[focus].moveLine(key) { return .stays }
         switch key {
@@ -141,12 +142,13 @@ package struct Form: Sendable {
         follow()
     }
 
-    /// The same form after a refusal. The focus leaves the button, so that a repeating Enter does not send it again.
+    /// A copy of the form to show again after the broker has rejected it. The focus moves to a field, so that a
+    /// repeating Enter key does not submit the form again.
     package func refused(_ reason: String?, at now: Duration) -> Self {
         var form = self
         form.refusal = reason
         form.openedAt = now
-        // The broker's reason often names the argument that it did not accept.
+        // The broker's reason often names the argument that it rejected, so focus the field that has that argument.
         form.focus =
             fields.lastIndex { field in
                 field.text.split(separator: " ").contains { word in

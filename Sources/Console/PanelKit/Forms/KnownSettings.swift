@@ -78,8 +78,8 @@ package struct KnownSettings: Sendable {
         "x-match": .oneOf(["all", "any", "all-with-x", "any-with-x"])
     ])
 
-    /// The known name that differs from an unknown one only by `x-`, by underscores or by a typo. Brokers ignore an
-    /// argument that they do not know, so the limit that the user wants would silently not apply.
+    /// The known name that the user probably meant by an unknown name: one that differs only by `x-`, by underscores or
+    /// by a typo. This check matters because brokers silently ignore an argument that they do not know.
     func meant(by name: String, value: JSONValue) -> String? {
         let plain = name.lowercased().replacing("_", with: "-")
         // A binding's other arguments are header names, so "match" and "x-batch" are not typos.
@@ -92,7 +92,7 @@ package struct KnownSettings: Sendable {
             ?? forms.compactMap { Spelling.nearest(to: $0, among: kinds.keys) }.first
     }
 
-    /// The unit of the value that is being typed at the end of a text; nil if it has none.
+    /// A hint that names the unit of the setting being typed at the end of `text`; nil if that setting has no unit.
     @Sendable private func unit(of text: String) -> String? {
         let name = String(
             (text.split(separator: " ", omittingEmptySubsequences: false).last ?? "").prefix { $0 != "=" })
@@ -100,7 +100,7 @@ package struct KnownSettings: Sendable {
         return nil
     }
 
-    /// Completes `name=`, and after it the values of that name.
+    /// The completions for a field of settings: first `name=`, and then the values that this setting accepts.
     package var names: Form.Names {
         let exchanges = Form.Names.exchanges()
         return Form.Names(resources: exchanges.resources, areWords: true, note: unit) { beginning, fields, monitor in

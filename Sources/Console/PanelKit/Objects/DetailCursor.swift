@@ -1,6 +1,6 @@
 import WarrenConsoleKit
 
-/// The selection in the lines of a detail. It follows the link of the selected line when lines move.
+/// The selected line of a detail. When lines move, the selection stays on the line that has the same link.
 package struct DetailCursor: Sendable {
     /// The first line shown, and the line that is selected.
     package private(set) var top = 0
@@ -8,7 +8,7 @@ package struct DetailCursor: Sendable {
     /// The link of the selected line, once the user has chosen the line.
     package private(set) var link: ObjectDetail.Link?
 
-    /// Starts at the first line that may have a link.
+    /// Creates a cursor on `line`, which should be the first line that can have a link.
     package init(line: Int = 0) { self.line = line }
 
     /// The link of the selected line.
@@ -16,8 +16,8 @@ package struct DetailCursor: Sendable {
         link ?? (lines.indices.contains(line) ? lines[line].link : nil)
     }
 
-    /// Moves by some lines, and stops at the first or the last one. The selection shows only on a line with a link, so a
-    /// single step goes to the next such line on the screen, or else scrolls.
+    /// Moves the selection by `step` lines, stopping at the first or the last line. Only a line with a link is
+    /// highlighted, so a single step goes to the next such line on the screen, or scrolls if there is none.
     package mutating func move(by step: Int, in lines: [ObjectDetail.Line], height: Int) {
         var wanted = line.addingReportingOverflow(step).partialValue
         if abs(step) == 1 {
@@ -25,6 +25,7 @@ package struct DetailCursor: Sendable {
             while (first..<min(first + height, lines.count)).contains(wanted), lines[wanted].link == nil {
                 wanted += step
             }
+            // Stay on a selected link if there are no more links in this direction and nothing to scroll to.
             guard lines.indices.contains(wanted) || !lines.indices.contains(line) || lines[line].link == nil else {
                 return
             }
@@ -36,7 +37,7 @@ package struct DetailCursor: Sendable {
     package mutating func turn(_ step: Int, in lines: [ObjectDetail.Line], height: Int) {
         let heads = lines.indices.filter { if case .head = lines[$0] { true } else { false } }
         guard !heads.isEmpty else { return }
-        // A line after a head belongs to its part.
+        // The current section is the one with the last heading at or above the selected line.
         let here = heads.lastIndex { $0 <= line }
         let next = here.map { ($0 + step + heads.count) % heads.count } ?? (step > 0 ? 0 : heads.count - 1)
         select(line: heads[next] + (heads[next] + 1 < lines.count ? 1 : 0), in: lines, height: height)
@@ -50,8 +51,8 @@ package struct DetailCursor: Sendable {
         top = RowWindow.top(previous: top, selected: line, visible: height, count: lines.count)
     }
 
-    /// Moves the selection to the line that now has its link. Several lines may have the same link, such as the
-    /// settings of one policy, so the nearest is chosen. If the link is gone, it is no longer selected.
+    /// Moves the selection to the line that now has the selected link. Several lines may have the same link, such as
+    /// the settings of one policy, so the nearest is chosen. If no line has the link, ``link`` is cleared.
     package mutating func settle(_ lines: [ObjectDetail.Line]) {
         guard let link else { return }
         let places = lines.indices.filter { lines[$0].link == link }

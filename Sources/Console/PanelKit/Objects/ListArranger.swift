@@ -31,7 +31,7 @@ package struct ListOrder: Hashable, Sendable {
 
 /// Sorts and filters a list. ``LocalArranger`` does it in the console; ``QueuePager`` asks the broker for pages.
 package protocol ListArranger: Sendable {
-    /// Whether the broker gets the filter, so that it also hides objects that are not loaded.
+    /// Whether the filter is sent to the broker, so that it also applies to objects that are not loaded.
     var sendsFilter: Bool { get }
 
     /// What the list can be sorted by.
@@ -46,26 +46,26 @@ package protocol ListArranger: Sendable {
     func requestAfterFilter(_ state: any PanelContext) -> QueuePageRequest?
     func request(turning step: Int, _ state: any PanelContext) -> QueuePageRequest?
 
-    /// Sorts new rows, or updates `order` if they are sorted already.
+    /// Sorts newly loaded rows by `order`. If the rows arrive already sorted, sets `order` to match them instead.
     func arrange(_ rows: inout [ObjectRow], _ order: inout ListOrder?, _ listing: Listing, _ monitor: MonitorState)
 
     /// Whether the broker has left out objects because of a filter.
     func isFiltered(_ monitor: MonitorState) -> Bool
 
-    /// How many objects are listed, and by which filter: the title of the list.
+    /// The parts of the list's title: how many objects are listed, and which filter applies.
     func summary(_ scope: ListScope, _ state: any PanelContext) -> [(String, ThemeRole)]
 
     /// The totals of all objects that pass the filter, if they are known although only a page is loaded.
     func totals(_ state: any PanelContext) -> String?
 
-    /// How many objects match the filter that is being typed; nil if it is applied only to the loaded objects.
+    /// Text that says how many objects match the filter being typed; nil if only the loaded objects can be counted.
     func matches(_ text: String, _ monitor: MonitorState) -> String?
 
-    /// The objects of this name, if names are known beyond the loaded objects.
+    /// All objects with this name, including those that are not loaded; nil if only the loaded objects are known.
     func objects(named name: String, _ monitor: MonitorState) -> [ObjectRef]?
 }
 
-/// Most lists know only what is loaded.
+/// Defaults for a list that is not paged and knows only its loaded objects.
 extension ListArranger {
     package func request(orderedBy order: ListOrder, _ state: any PanelContext) -> QueuePageRequest? { nil }
     package func requestAfterFilter(_ state: any PanelContext) -> QueuePageRequest? { nil }

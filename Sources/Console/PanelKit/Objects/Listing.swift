@@ -3,7 +3,8 @@ package import WarrenManagementModel
 package import WarrenMonitor
 package import WarrenTerminal
 
-/// The objects that a panel lists: where they are, and how they become rows. It hides their type from the list view.
+/// Describes the objects that a panel lists: where they come from, and how they become rows. It erases their type, so
+/// that one list view can draw any of them.
 package final class Listing: Sendable {
     /// The columns that are shown, from the left.
     package let columns: [Column<ObjectRow>]
@@ -34,8 +35,8 @@ package final class Listing: Sendable {
 
     /// The loaded objects, which commands can name: `:purge orders.eu`.
     package let objects: @Sendable (any PanelContext) -> [ObjectRef]
-    /// An object that a command names and that is not loaded; nil if all objects are always loaded. Its vhost is
-    /// ignored if such objects belong to none.
+    /// Makes a reference for an object that a command names but that is not loaded. Returns nil if this list is always
+    /// complete. The vhost of the ID is ignored for objects that do not belong to a vhost.
     package let unlisted: @Sendable (ObjectID) -> ObjectRef?
 
     /// The totals of the rows, for the line above them; empty if there are none.
@@ -79,10 +80,11 @@ package final class Listing: Sendable {
         self.emptyHint = emptyHint
         self.words = words
         self.refresh = refresh
-        // Where the broker filters too, it knows only the names.
+        // The broker can search only names, so a list that sends its filter does not search other columns either.
         let searchesColumns = !arranger.sendsFilter
         self.rows = { state in
-            // Rows without a description are skipped. Those are the queues, which describe only the selected row.
+            // Add each object's problems to its description. Queue rows have no description yet and are left alone,
+            // because only the selected queue is described.
             rows(items(state).value?.items ?? [], state).map {
                 ($0.words.isEmpty ? $0 : $0.explained(by: state.problems[$0.ref])).erased
             }
@@ -107,7 +109,7 @@ package final class Listing: Sendable {
 }
 
 extension TableExport {
-    /// The rows of a list.
+    /// Creates an export of the rows that a list shows.
     package init(_ list: ObjectList) {
         let listing = list.listing
         self =
@@ -122,7 +124,7 @@ package struct Freshness: Sendable {
     package var isStale: Bool
     package var error: EndpointError?
     package var interval: Duration
-    /// Whether the user has stopped the panel.
+    /// Whether the data is deliberately not being refreshed.
     package var isFrozen = false
 
     package init<Value>(_ sample: Sample<Value>) {
@@ -134,10 +136,10 @@ package struct Freshness: Sendable {
 }
 
 extension Sample {
-    /// Why there is no answer; nil if there is one.
+    /// The error that explains why the sample has no value; nil if it has a value.
     package var refusal: EndpointError? { value == nil ? error : nil }
 
-    /// A list that the broker sends whole, as its only page.
+    /// Wraps a list that the broker sends unpaged in a single page.
     package func page<Item: Sendable>() -> Sample<Page<Item>> where Value == [Item] {
         map { Page(whole: $0) }
     }

@@ -1,10 +1,10 @@
 import WarrenManagementModel
 package import WarrenMonitor
 
-/// What the user's permissions hide: an empty list must not look as if there were no objects.
+/// Explains what the user's permissions hide, so that an empty list is not mistaken for a broker without objects.
 extension MonitorState {
-    /// The user to whose objects the broker limits its totals and its lists of connections and channels; nil if it
-    /// shows those of all users.
+    /// The name of the logged-in user, if the broker counts and lists only that user's connections and channels. Nil if
+    /// the user has the `monitoring` tag and so sees those of all users.
     package var ownerOfTotals: String? {
         guard let user = capabilities?.user, !user.has(.monitoring) else { return nil }
         return user.name

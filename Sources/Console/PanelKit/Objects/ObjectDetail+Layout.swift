@@ -14,12 +14,13 @@ extension ObjectDetail {
         lines.append(.row(text.split(whereSeparator: \.isWhitespace).joined(separator: " "), role, nil))
     }
 
-    /// The detail with its sentences broken at a width. Names and the lines of tables stay whole.
+    /// A copy of the detail with its sentences wrapped to `width`. Names and table rows are not wrapped.
     package func wrapped(to width: Int) -> ObjectDetail {
         var detail = self
         detail.lines = lines.flatMap { line -> [Line] in
             guard line.width > width else { return [line] }
             switch line {
+            // A row without a space is a name, and a row with two spaces in succession belongs to a table.
             case .row(let text, let role, nil) where text.contains(" ") && !text.contains("  "):
                 return TextWidth.wrap(text, max(10, width - 2), limit: 40).map { .row($0, role, nil) }
             case .figure(let label, let value, let role) where value.contains(" "):
@@ -31,7 +32,7 @@ extension ObjectDetail {
         return detail
     }
 
-    /// How many columns the lines can flow in without a cut.
+    /// How many columns of lines fit side by side without truncating any line.
     func columnCount(width: Int) -> Int {
         if needsWholeWidth { return 1 }
         let widest = lines.reduce(Self.minColumnWidth) { max($0, $1.width) }
@@ -42,21 +43,22 @@ extension ObjectDetail {
     /// if that fits into `maxRows`.
     package func columns(width: Int, maxRows: Int) -> [Range<Int>] {
         let count = columnCount(width: width)
-        let even = max(1, (lines.count + count - 1) / count)
+        let evenShare = max(1, (lines.count + count - 1) / count)
         // A blank line at a column break takes no row, so fewer rows than an even share may be enough.
-        for height in stride(from: max(1, min(even, maxRows)), through: min(maxRows, even + 6), by: 1) {
+        for height in stride(from: max(1, min(evenShare, maxRows)), through: min(maxRows, evenShare + 6), by: 1) {
             let columns = columnsOfParts(height: height)
             if columns.count <= count { return columns }
         }
-        return Self.columns(of: lines.indices, height: max(1, min(even, maxRows)), count: count)
+        return Self.columns(of: lines.indices, height: max(1, min(evenShare, maxRows)), count: count)
     }
 
-    /// Lines in columns of one height, as many as fit.
+    /// Splits a range of lines into at most `count` columns of `height` lines. Lines that do not fit are left out.
     package static func columns(of lines: Range<Int>, height: Int, count: Int) -> [Range<Int>] {
         stride(from: lines.lowerBound, to: lines.upperBound, by: height).prefix(count)
             .map { $0..<min($0 + height, lines.upperBound) }
     }
 
+    /// Splits the lines into columns of at most `height` lines, breaking between sections where possible.
     private func columnsOfParts(height: Int) -> [Range<Int>] {
         var columns: [Range<Int>] = []
         var start = 0
@@ -71,7 +73,7 @@ extension ObjectDetail {
 }
 
 extension ObjectDetail.Line {
-    /// The columns that the line needs.
+    /// The width that the line needs, in terminal cells.
     package var width: Int {
         switch self {
         case .head(let text): TextWidth.of(text)

@@ -3,8 +3,8 @@ package import WarrenConsoleKit
 import WarrenDiagnosis
 package import WarrenManagementModel
 
-/// The details of one object, as lines under heads: everything the broker reports of it, and the objects that belong to
-/// it.
+/// The details of one object, as lines under headings: everything that the broker reports about the object, and the
+/// objects that belong to it.
 package struct ObjectDetail: Sendable {
     package enum Line: Hashable, Sendable {
         case head(String)
@@ -19,7 +19,7 @@ package struct ObjectDetail: Sendable {
 
     /// What the user can open or unbind from a line.
     package struct Link: Hashable, Sendable {
-        /// The binding that it stands for.
+        /// The binding that the line shows, which the user can remove.
         package var binding: BindingInfo?
         package var opens: ObjectRef?
 
@@ -113,7 +113,8 @@ extension BindingInfo {
         return name + key + (arguments.isEmpty ? "" : "  " + arguments.joined(separator: " "))
     }
 
-    /// The link of its line. Bindings of the default exchange cannot be removed, so their link contains no binding.
+    /// The link for the binding's line in a detail. Bindings of the default exchange cannot be removed, so their link
+    /// contains no binding.
     package func link(to end: End) -> ObjectDetail.Link {
         let opens: ObjectRef =
             switch end {

@@ -93,7 +93,7 @@ package enum ObjectDetailView {
         return size.rows - needed < TimeChart.minRows ? size.rows : needed
     }
 
-    /// The rows of a box with as many lines as fit into a size.
+    /// The height of a box, including its border, that shows as many lines of the detail as fit in `size`.
     private static func neededRows(_ detail: ObjectDetail, in size: Size) -> Int {
         2 + (detail.columns(width: size.columns - 4, maxRows: size.rows - 2).map(\.count).max() ?? 1)
     }

@@ -58,10 +58,10 @@ package struct ObjectList: Sendable {
 
     package var listing: Listing? { type?.listing }
 
-    /// The line that is selected first in each part of a detail.
+    /// For each pane of a detail, the line that is selected at first.
     package var paneStarts: [Int] { type?.paneStarts ?? [0] }
 
-    /// The object that actions are about.
+    /// The object that actions apply to: the open one, or else the selected one.
     package var target: ObjectRef? { opened ?? selection }
 
     package var selectedRow: ObjectRow? { rows.indices.contains(cursor) ? rows[cursor] : nil }
@@ -77,7 +77,8 @@ package struct ObjectList: Sendable {
     package mutating func update(_ state: any PanelContext, preview: String?, frozen: Bool, hasSameObjects: Bool) {
         guard let listing else { return }
         if !hasSameObjects { loaded = listing.rows(state) }
-        // Once the monitor has dropped the list, the panel shows no rows, also under a dialog.
+        // Freezing applies only while the monitor still has the list. After that the rows are cleared, even if a dialog
+        // is open.
         if frozen, listing.scope(state) != nil {
             let fresh = Dictionary(loaded.map { ($0.ref, $0) }, uniquingKeysWith: { first, _ in first })
             rows = rows.map { fresh[$0.ref] ?? $0 }
@@ -160,7 +161,7 @@ package struct ObjectList: Sendable {
 
     // MARK: Detail
 
-    /// Opens an object, which need not be listed. If it is, going back leads to its row.
+    /// Opens the detail of an object, which need not be in the list. If it is in the list, its row is selected too.
     package mutating func open(_ ref: ObjectRef) {
         keepSelection()
         if ref != selection, let row = rows.firstIndex(where: { $0.ref == ref }) { select(row: row) }

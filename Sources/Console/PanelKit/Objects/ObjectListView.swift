@@ -40,10 +40,10 @@ package enum ObjectListView {
         if list.problemsOnly { parts.append((scope.isWhole ? "only problems" : "only problems on this page", .badge)) }
         if !list.rows.isEmpty, let hidden = state.monitor.hidden(from: list.panel) { parts.append((hidden, .warning)) }
         // The parts that do not fit in the upper border move to the lower border.
-        var room = box.columns - 4
+        var widthLeft = box.columns - 4
         let upper = parts.prefix { part in
-            room -= TextWidth.of(part.0) + 2
-            return room >= 0
+            widthLeft -= TextWidth.of(part.0) + 2
+            return widthLeft >= 0
         }.count
         canvas.putInBorder(Array(parts.prefix(max(1, upper))), column: 2, row: box.row, of: box)
         canvas.putInBorder(Array(parts.dropFirst(max(1, upper))), column: 2, row: box.endRow - 1, of: box)
@@ -52,7 +52,8 @@ package enum ObjectListView {
         canvas.putInCorner([totals], .text, of: box)
     }
 
-    /// The error of a filter on the loaded rows, or else on the queues that only the monitor knows.
+    /// The error from applying a filter to the loaded rows. For queues, the monitor also applies the filter to those
+    /// that are not loaded, so its error is the fallback.
     private static func filterError(_ text: String, _ state: any PanelContext) -> String? {
         let counted = state.panel == .queues ? state.monitor.counted : nil
         return state.list.filterError ?? (counted?.filter == text ? counted?.filterError : nil)
@@ -75,7 +76,7 @@ package enum ObjectListView {
 
     // MARK: Table
 
-    /// Draws the heads and as many rows as fit, from `offset` on.
+    /// Draws the column headings and as many rows as fit, starting at row `offset`.
     package static func drawTable(
         _ list: ObjectList, _ state: any PanelContext, in area: Rect, offset: Int, selected: Int?,
         _ canvas: inout Canvas

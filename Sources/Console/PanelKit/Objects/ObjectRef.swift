@@ -6,8 +6,8 @@ package struct ObjectRef: Hashable, Sendable {
     package let panel: PanelID
     /// Its vhost is empty if it belongs to none, such as a node.
     package let id: ObjectID
-    /// Its kind. It distinguishes an exchange from the tree that starts there, and a policy from an operator policy of
-    /// the same name.
+    /// The kind of object, such as "queue". It distinguishes objects with the same ID: an exchange from the tree of its
+    /// bindings, or a policy from an operator policy.
     package let noun: String
     package let presentation: Presentation
 

@@ -1,7 +1,7 @@
 package import WarrenConsoleKit
 package import WarrenTerminal
 
-/// What a panel shows of the selected row under its list: a box with the row's sentence and its detail, then charts.
+/// The preview of the selected row, drawn under the list: a box with the row's description and detail, then charts.
 package struct Preview {
     /// A box that is drawn beside the detail, or below it on a narrow screen.
     package struct Aside {
@@ -29,7 +29,7 @@ package struct Preview {
 
     /// The height of a box with a two-line sentence. An area this short shows no detail and no charts.
     static let sentenceRows = 4
-    /// The least width of the detail's box beside another box.
+    /// The minimum width of the detail's box when an ``Aside`` is drawn beside it.
     private static let minWidth = 76
 
     package func draw(
@@ -99,12 +99,13 @@ package struct Preview {
 }
 
 extension ObjectDetail {
-    /// Whether the lines that fit contain every sentence of a row's description, so that a preview would say it twice.
+    /// Whether the lines that fit in `size` already contain every sentence of a row's description. If so, the preview
+    /// leaves out the description.
     fileprivate func says(_ description: String, within size: Size) -> Bool {
         let text = lines.prefix(max(0, size.rows)).filter { $0.width <= size.columns }
             .compactMap { if case .row(let text, _, _) = $0 { text } else { nil } }
             .joined(separator: " ").lowercased()
-        // A description begins with the name of its object, which the box has as its title.
+        // Ignore the object's name at the start of the description, because the box shows it as its title.
         let claim = description.lowercased().split(separator: ": ", maxSplits: 1).last ?? ""
         return !claim.isEmpty && claim.split(separator: ". ").allSatisfy { text.contains($0) }
     }

@@ -4,7 +4,7 @@ package import WarrenTerminal
 
 /// What a tall screen shows in the rows that a detail does not need: the object's charts, and tables of related objects.
 package struct RelatedObjects {
-    /// Objects in a box, with the columns of their own panel.
+    /// A boxed table of related objects, with the same columns as in the panel that lists them.
     package struct List {
         private let title: String
         private let count: Int
@@ -52,14 +52,14 @@ package struct RelatedObjects {
         self.charts = charts
     }
 
-    /// The same, with the charts of the object first.
+    /// A copy with the object's own charts added before the others.
     package func with(_ own: [TimeChart]) -> Self { Self(lists: lists, charts: own + charts) }
 
-    /// If fewer rows than this are spare, the detail keeps them.
+    /// The minimum height worth using for related objects. If fewer rows are free, the detail keeps them.
     private static let minRows = 6
 
-    /// Draws into the rows of an area that a box does not need, and returns the area of that box. `make` runs only if
-    /// there is room.
+    /// Draws related objects in `area`, below the first `needed` rows, which are reserved for the detail's box. Returns
+    /// the area for that box. If there is too little room, `make` is not called and the box gets the whole area.
     package static func fill(
         _ area: Rect, under needed: Int, _ state: any PanelContext, _ canvas: inout Canvas, _ make: () -> RelatedObjects
     ) -> Rect {
@@ -72,8 +72,8 @@ package struct RelatedObjects {
         for (place, list) in related.lists.enumerated() {
             // A long list leaves a fair share of the rows to the lists after it.
             let later = related.lists.dropFirst(place + 1)
-            let kept = later.reduce(0) { $0 + min($1.wantedRows, rest.rows / (later.count + 1)) }
-            let rows = min(list.wantedRows, max(rest.rows - kept, min(rest.rows, minRows)))
+            let reservedRows = later.reduce(0) { $0 + min($1.wantedRows, rest.rows / (later.count + 1)) }
+            let rows = min(list.wantedRows, max(rest.rows - reservedRows, min(rest.rows, minRows)))
             guard rows >= min(list.wantedRows, minRows) else { break }
             list.draw(in: rest.top(rows), isOld: state.showsOldFigures, &canvas)
             rest = rest.below(rows)
@@ -83,7 +83,7 @@ package struct RelatedObjects {
 }
 
 extension PanelContext {
-    /// Whether the screen has rows for more than a list and the sentence about its selected row. A snapshot prints
-    /// only its panel.
+    /// Whether the screen is tall enough to show more than the list and the description of its selected row. Always
+    /// false for a snapshot, which prints only the panel itself.
     package var isTall: Bool { !isSnapshot && panelSize.rows >= ListLayout.previewHeight }
 }

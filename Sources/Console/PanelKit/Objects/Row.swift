@@ -42,7 +42,7 @@ extension Row {
 }
 
 extension Column where Item: Sendable {
-    /// The column for the ``Row/erased`` rows of its items. The name of a problem has the colour of that problem.
+    /// This column adapted to ``Row/erased`` rows. In a name column, a row with a problem gets the problem's colour.
     var erased: Column<ObjectRow> {
         let column = reading { (row: ObjectRow) in
             guard let item = row.item as? Item else { preconditionFailure("a listing makes both rows and columns") }

@@ -48,9 +48,9 @@ package struct TimeChart {
     /// Whether any series has a sample.
     package var hasValues: Bool { series.contains(where: \.hasValues) }
 
-    /// Draws as many charts as fit, side by side. A figure that has not changed gets no chart, only its number in a
-    /// border. The user can choose the span only for a queue, because only queues have more than a few minutes of
-    /// history.
+    /// Draws as many charts as fit, side by side. A figure that has not changed is not charted; its value is shown in
+    /// the border of another chart. The user can choose the time span only for a queue, because only queues have more
+    /// than a few minutes of history.
     ///
     /// - Parameter owner: The name of their object, unless the screen shows it elsewhere.
     package static func draw(
@@ -62,8 +62,8 @@ package struct TimeChart {
         let plots = charts.map { chart in
             Plot(chart.series.map { $0.line(state.viewedAt, axis.span) }, chart.series.first?.unit ?? .count)
         }
-        let room = area.rows < minRows ? 0 : area.columns / minColumns
-        let changing = plots.indices.filter { !plots[$0].isConstant }.prefix(room)
+        let maxCharts = area.rows < minRows ? 0 : area.columns / minColumns
+        let changing = plots.indices.filter { !plots[$0].isConstant }.prefix(maxCharts)
         var others = plots.indices.filter { !changing.contains($0) }.flatMap { plots[$0].figures }[...]
         guard !changing.isEmpty else { return drawFigures(Array(others), of: owner, in: area, &canvas) }
         let hasKey = queue != nil && !state.isSnapshot && state.refusal(of: .chartSpan) == nil

@@ -7,7 +7,7 @@ package struct Attributes: OptionSet, Hashable, Sendable {
     package static let bold = Attributes(rawValue: 1)
     package static let dim = Attributes(rawValue: 2)
     package static let underline = Attributes(rawValue: 4)
-    /// Foreground and background exchanged.
+    /// Swaps the foreground and background colours.
     package static let reverse = Attributes(rawValue: 8)
     package static let italic = Attributes(rawValue: 16)
 }

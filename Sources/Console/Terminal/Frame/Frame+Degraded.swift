@@ -1,6 +1,6 @@
 extension Frame {
-    /// The frame for a terminal with fewer glyphs: each missing glyph is replaced by a similar sign, and all text keeps
-    /// its place.
+    /// Adapts the frame to a terminal with fewer glyphs. Each missing glyph is replaced by a similar character, so that
+    /// all text keeps its position.
     package func degraded(to glyphs: GlyphSet) -> Frame {
         guard glyphs < .braille else { return self }
         var frame = self

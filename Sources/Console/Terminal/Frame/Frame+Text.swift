@@ -7,7 +7,7 @@ extension Frame {
         return text
     }
 
-    /// All rows as text, each ended by a newline, without the blanks at their ends: for goldens and snapshots.
+    /// All rows as text, for golden files and snapshots. Each row ends with a newline and has no trailing blanks.
     package var text: String {
         var text = ""
         for row in 0..<size.rows { text += line(row) + "\n" }

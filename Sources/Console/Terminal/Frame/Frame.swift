@@ -37,9 +37,9 @@ package struct Frame: Hashable, Sendable {
 
     /// Writes text from a column on, clipped at the frame's edges and at `width` columns.
     ///
-    /// Controls, bidi marks, zero-width characters and newlines become visible signs. Returns the columns that the text
-    /// takes from `column` on, including those cut off at the left edge but not those cut off at the right edge: the
-    /// next text belongs at `column` plus the result.
+    /// Control characters, bidi marks, zero-width characters and newlines are replaced by visible symbols. Returns the
+    /// number of columns used, so the next text belongs at `column` plus the result. Columns that are clipped at the
+    /// left edge are counted, but those clipped at the right edge are not.
     @discardableResult
     package mutating func put(
         _ text: some StringProtocol, column: Int, row: Int, style: Style = .plain, width: Int? = nil
@@ -53,7 +53,7 @@ package struct Frame: Hashable, Sendable {
             if pen >= 0, pen + width <= end {
                 set(Cell(glyph: glyph, width: UInt8(truncatingIfNeeded: width), style: style), pen, row)
             } else {
-                // The visible half of a wide letter at an edge.
+                // A wide character that is cut by an edge leaves a blank in its visible half.
                 for column in max(pen, 0)..<max(min(pen + width, end), max(pen, 0)) {
                     set(Cell(glyph: .space, width: 1, style: style), column, row)
                 }
@@ -63,7 +63,7 @@ package struct Frame: Hashable, Sendable {
         return min(pen, end) - start
     }
 
-    /// Writes one cell of a chart. A sign that does not take exactly one column becomes a blank.
+    /// Writes one cell of a chart. A character that is not exactly one column wide becomes a blank.
     package mutating func put(sign: Unicode.Scalar, column: Int, row: Int, style: Style) {
         guard contains(column, row) else { return }
         let (visible, width) = WidthTable.shown(sign)
@@ -96,7 +96,8 @@ package struct Frame: Hashable, Sendable {
         }
     }
 
-    /// Copies another frame over this one with its top left corner at a place, and its cursor if it has one.
+    /// Copies another frame over this one, with its top left corner at `column` and `row`. Its cursor is copied too, if
+    /// it has one.
     package mutating func draw(_ other: Frame, column: Int, row: Int) {
         let left = Rect.near(column)
         let top = Rect.near(row)
@@ -150,7 +151,7 @@ package struct Frame: Hashable, Sendable {
         column >= 0 && column < size.columns && row >= 0 && row < size.rows
     }
 
-    /// Puts a cell in its place; it must fit. Wide letters that lose a half become blanks.
+    /// Stores a cell, which must fit in the frame. A wide character that it half overwrites becomes a blank.
     private mutating func set(_ cell: Cell, _ column: Int, _ row: Int) {
         let index = row * size.columns + column
         let last = index + Int(cell.width) - 1

@@ -3,7 +3,7 @@ package struct Glyph: Hashable, Sendable {
     /// Maximum number of marks on one letter: real text needs no more, and more could corrupt the screen.
     static let maximumMarks = 2
 
-    /// 21 bits each: the letter, the first mark, the second mark; 0 for none.
+    /// Three scalars of 21 bits each: the base character, the first mark and the second mark. 0 means no mark.
     private var bits: UInt64
 
     /// A letter without marks.

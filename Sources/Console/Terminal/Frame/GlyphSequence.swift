@@ -16,12 +16,12 @@ struct GlyphSequence: Sequence, IteratorProtocol {
     mutating func next() -> (glyph: Glyph, width: Int)? {
         guard let (scalar, width) = ahead else { return nil }
         ahead = scalars.next().map(WidthTable.shown)
-        // A dotted circle carries a combining mark that has no letter before it.
+        // A combining mark with no character before it is drawn on a dotted circle.
         var glyph = Glyph(width == 0 ? "◌" : scalar)
         if width == 0 { _ = glyph.add(mark: scalar) }
         while let (mark, markWidth) = ahead, markWidth == 0 {
             if !glyph.add(mark: mark) {
-                // One visible sign replaces all marks above the maximum.
+                // Show a single replacement character for all the marks beyond the maximum.
                 ahead = (.replacement, 1)
                 skipMarks()
                 break

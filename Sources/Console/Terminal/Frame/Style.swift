@@ -26,7 +26,7 @@ package struct Style: Hashable, Sendable {
 }
 
 extension Style: CustomStringConvertible {
-    /// For goldens: `plain`, or such as `bold underline #ff8000 on 4`.
+    /// The style as golden files record it, such as `plain` or `bold underline #ff8000 on 4`.
     package var description: String {
         var words: [String] = []
         for (attribute, word) in Self.words where attributes.contains(attribute) { words.append(word) }

@@ -20,9 +20,9 @@ package enum TextWidth {
         let total = glyphs.reduce(0) { $0 + $1.width }
         if total <= width { return string(glyphs[...]) }
         guard width > 0 else { return "" }
-        let room = width - 1
-        let head = prefix(glyphs[...], columns: room - room / 2)
-        let tail = suffix(glyphs[...], columns: room - head.reduce(0) { $0 + $1.width })
+        let textColumns = width - 1
+        let head = prefix(glyphs[...], columns: textColumns - textColumns / 2)
+        let tail = suffix(glyphs[...], columns: textColumns - head.reduce(0) { $0 + $1.width })
         return string(head) + "…" + string(tail)
     }
 
@@ -95,19 +95,19 @@ package enum TextWidth {
     }
 
     private static func prefix(_ glyphs: Glyphs, columns: Int) -> Glyphs {
-        var room = columns
+        var remainingColumns = columns
         return glyphs.prefix {
-            room -= $0.width
-            return room >= 0
+            remainingColumns -= $0.width
+            return remainingColumns >= 0
         }
     }
 
     private static func suffix(_ glyphs: Glyphs, columns: Int) -> Glyphs {
-        var room = columns
+        var remainingColumns = columns
         var start = glyphs.endIndex
-        while start > glyphs.startIndex, glyphs[start - 1].width <= room {
+        while start > glyphs.startIndex, glyphs[start - 1].width <= remainingColumns {
             start -= 1
-            room -= glyphs[start].width
+            remainingColumns -= glyphs[start].width
         }
         return glyphs[start...]
     }

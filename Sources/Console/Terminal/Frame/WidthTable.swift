@@ -5,7 +5,7 @@ import WarrenBasics
 /// Code points of East Asian Width W and F take two columns (Unicode Standard Annex #11); combining marks and the
 /// conjoining vowels and finals of Hangul take none.
 enum WidthTable {
-    /// What is shown for any scalar, and the columns it takes: 0 for a combining mark.
+    /// Returns the scalar to display in place of `scalar`, and its width in columns, which is 0 for a combining mark.
     static func shown(_ scalar: Unicode.Scalar) -> (scalar: Unicode.Scalar, width: Int) {
         if scalar.isPlain { return (scalar, 1) }
         let visible = scalar.visible
@@ -33,7 +33,7 @@ enum WidthTable {
         return low < wide.count && wide[low].contains(value)
     }
 
-    /// East Asian Width W and F of Unicode 15, in order.
+    /// The sorted ranges of code points whose East Asian Width is W or F in Unicode 15.
     private static let wide: [ClosedRange<UInt32>] = [
         0x1100...0x115F, 0x231A...0x231B, 0x2329...0x232A, 0x23E9...0x23EC, 0x23F0...0x23F0, 0x23F3...0x23F3,
         0x25FD...0x25FE, 0x2614...0x2615, 0x2648...0x2653, 0x267F...0x267F, 0x2693...0x2693, 0x26A1...0x26A1,

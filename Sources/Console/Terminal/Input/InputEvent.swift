@@ -2,7 +2,8 @@
 package enum InputEvent: Hashable, Sendable {
     /// A key was pressed.
     case key(Key)
-    /// Text was pasted. It comes as one event, so that it is never taken for keys; at most ``maxPasteLength`` bytes.
+    /// Text was pasted. It arrives as one event of at most ``maxPasteLength`` bytes, so that it is never mistaken for
+    /// key presses.
     case paste(String)
     /// The mouse was used.
     case mouse(MouseEvent)
@@ -15,6 +16,6 @@ package enum InputEvent: Hashable, Sendable {
     /// The process was asked to end (SIGTERM, SIGHUP, SIGINT, SIGQUIT), or the terminal is gone (as SIGHUP).
     case terminate(signal: Int32)
 
-    /// Maximum length of a paste, bytes; the rest is dropped.
+    /// The maximum length of a paste in bytes. The rest is dropped.
     package static let maxPasteLength = 1 << 20
 }

@@ -13,7 +13,7 @@ extension Key {
         }
     }
 
-    /// The key with a name; `nil` if there is none. Letter case counts only in a name of one character.
+    /// Parses a key's name; `nil` if no key has that name. Only single-character names are case-sensitive.
     ///
     /// Control keys that a terminal cannot tell from others are refused: ctrl-i is Tab, ctrl-m and ctrl-j are Enter,
     /// ctrl-h is Backspace and ctrl-[ is Escape.
@@ -39,7 +39,7 @@ extension Key {
         }
     }
 
-    /// Terminals cannot tell higher function keys apart.
+    /// The highest supported function key. Terminals cannot tell higher ones apart.
     static let highestFunction = 24
 
     /// The control keys that cannot be bound, each with the key that a terminal cannot tell from it.

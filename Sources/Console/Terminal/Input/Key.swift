@@ -27,7 +27,7 @@ package enum Key: Hashable, Sendable {
 }
 
 extension Key: ExpressibleByExtendedGraphemeClusterLiteral {
-    /// A character key, so that tables of keys read as they are typed.
+    /// Creates a character key from a literal, so that key bindings can be written as `"a"`.
     package init(extendedGraphemeClusterLiteral value: Character) {
         self = .character(value)
     }

@@ -25,9 +25,9 @@ package enum ColorDepth: Int, Comparable, Sendable, CaseIterable {
         }
     }
 
-    /// The terminal description to try instead of `term` if `COLORTERM` is `truecolor` or `24bit`. Such a terminal
-    /// shows any colour, although it may call itself `xterm-256color` to suit programs on other machines. `nil` without
-    /// such a `COLORTERM`, or if `NO_COLOR` is set.
+    /// The terminfo entry to try instead of `term` if `COLORTERM` is `truecolor` or `24bit`. Such a terminal shows any
+    /// colour, although it may call itself `xterm-256color` to suit programs on other machines. Returns `nil` for any
+    /// other `COLORTERM`, or if `NO_COLOR` is set.
     package static func directTerm(for term: String, colorTerm: String?, noColor: String?) -> String? {
         guard noColor?.isEmpty != false, let colorTerm, ["truecolor", "24bit"].contains(colorTerm.lowercased()),
             !term.hasSuffix("-direct")
@@ -41,9 +41,9 @@ package enum ColorDepth: Int, Comparable, Sendable, CaseIterable {
 
     /// The style as this depth shows it: each colour is replaced by the nearest one available.
     ///
-    /// With 16 colours or fewer, letters that would be hard to read on their background become black or white. A
-    /// background becomes reverse video if there are no colours, or if it would look like `plain`, the background of
-    /// the screen: otherwise a selection would be invisible.
+    /// With 16 colours or fewer, text that would be hard to read on its background becomes black or white. To keep a
+    /// selection visible, a background is shown as reverse video if there are no colours, or if it would look the same
+    /// as `plain`, the background of the screen.
     package func adapt(_ style: Style, plain: Color = .default) -> Style {
         var style = style
         if self == .mono {

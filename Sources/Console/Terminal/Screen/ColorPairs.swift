@@ -1,6 +1,6 @@
 import CWarrenNcurses
 
-/// The colour pairs of curses, made as styles need them.
+/// Allocates the colour pairs of curses on demand.
 struct ColorPairs {
     /// A style in the form that curses takes.
     struct Look: Equatable {
@@ -10,7 +10,7 @@ struct ColorPairs {
 
     /// Whether there were too few pairs for a style: call ``reset()`` and draw everything again.
     private(set) var areExhausted = false
-    /// The background of the screen: without colours it is not shown in reverse video.
+    /// The background of the screen. Without colours, every other background is shown as reverse video.
     var plain = Color.default {
         didSet {
             if plain != oldValue {
@@ -26,7 +26,7 @@ struct ColorPairs {
     private var looks: [Style: Look] = [:]
     private var last: (style: Style, look: Look)?
 
-    /// Colours must have been started before.
+    /// The caller must have initialised curses' colours with `start_color()`.
     init(depth: ColorDepth) {
         self.depth = depth
         limit = depth == .mono ? 0 : warren_color_pairs()
@@ -77,7 +77,8 @@ struct ColorPairs {
         case .indexed(let index): return Int32(index)
         case .rgb(let red, let green, let blue):
             let value = Int32(red) << 16 | Int32(green) << 8 | Int32(blue)
-            // Direct-colour descriptions keep the lowest eight numbers for the ANSI colours (terminfo, xterm-direct).
+            // Direct-colour terminfo entries such as xterm-direct reserve the numbers below 8 for the ANSI colours, so
+            // use 8 for the RGB values 1 to 7.
             return value > 0 && value < 8 ? 8 : value
         }
     }

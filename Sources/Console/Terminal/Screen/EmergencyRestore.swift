@@ -70,7 +70,7 @@ enum EmergencyRestore {
             _ = write(STDERR_FILENO, ready.message.baseAddress, ready.message.count)
         }
         warren_restore_signal(signal, formerActions + Int(signal))
-        // Pending until this handler returns.
+        // The raised signal stays pending until this handler returns.
         raise(signal)
     }
 

@@ -1,12 +1,13 @@
-/// A sequence that begins with Escape and that the terminal's description lacks: alt-b, ctrl-left under screen, a focus
-/// report. Curses passes such a sequence on as single characters, which must not become keys.
+/// Parses an escape sequence that is missing from the terminal's terminfo entry, such as alt-b, ctrl-left under GNU
+/// screen, or a focus report. Curses passes such a sequence on as single characters, which must not be taken for key
+/// presses.
 ///
 /// The grammar is that of ECMA-48 §5.4 (control sequences) and §5.6 (control strings).
 struct EscapeSequence {
     /// The effect of the next character on the sequence.
     enum Step: Equatable {
         case continues
-        /// The sequence is whole. Most sequences mean nothing to the console.
+        /// The sequence is complete. The event is nil for most sequences, which mean nothing to the console.
         case ended(InputEvent?)
         /// The character cannot be part of the sequence, and is handled on its own.
         case broken
@@ -17,13 +18,13 @@ struct EscapeSequence {
         case escapes(Int)
         /// After `ESC [` or `ESC O`, with the parameters so far.
         case parameters(String)
-        /// This many characters of any kind are missing.
+        /// This many more characters, of any kind, complete the sequence.
         case payload(Int)
         /// In a control string, which BEL or `ESC \` ends.
         case string(isEmpty: Bool)
     }
 
-    /// Further parameters are skipped; a mouse report has fewer.
+    /// Parameter characters beyond this length are dropped. A mouse report is always shorter.
     private static let maxParameterLength = 32
 
     private var state = State.escapes(1)
@@ -64,7 +65,7 @@ struct EscapeSequence {
     }
 
     private static func event(parameters: String, final: Unicode.Scalar) -> InputEvent? {
-        // Escape in kitty's keyboard protocol, where no following key can be taken for a part of it.
+        // The Escape key in kitty's keyboard protocol. Unlike a bare ESC, it cannot merge with the next key.
         if parameters == "27", final == "u" { return .key(.escape) }
         // A mouse report of mode 1006 (xterm control sequences): `< button ; column ; row`, then M, or m for a release.
         guard parameters.first == "<", final == "M" || final == "m" else { return nil }

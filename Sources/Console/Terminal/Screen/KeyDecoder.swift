@@ -2,14 +2,14 @@ import CWarrenNcurses
 
 /// Turns what curses reads into events: characters, key codes and the brackets around pasted text.
 struct KeyDecoder {
-    /// The codes bound to the brackets of a bracketed paste; above every code curses uses itself.
+    /// The key codes for the start and end markers of a bracketed paste. They are above every code that curses uses.
     static let pasteStart: Int32 = 2_000
     static let pasteEnd: Int32 = 2_001
 
     /// The text pasted so far; `nil` outside of a paste.
     private(set) var pasted: String.UnicodeScalarView?
     private var pastedBytes = 0
-    /// The sequence that has begun and is not whole yet.
+    /// The escape sequence that has begun but is not complete yet.
     private var sequence: EscapeSequence?
 
     /// Handles a character, and returns the event that it completes, if any.
@@ -32,7 +32,7 @@ struct KeyDecoder {
         }
     }
 
-    /// Call it when all waiting input was read. An Escape that is followed by nothing is the Escape key.
+    /// Call this after all pending input has been read. Returns a key press for each Escape that nothing followed.
     mutating func pause() -> [InputEvent] {
         guard let count = sequence?.escapesAtPause else { return [] }
         sequence = nil

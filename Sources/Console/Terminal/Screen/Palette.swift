@@ -19,7 +19,8 @@ enum Palette {
         return (cube[place / 36], cube[place / 6 % 6], cube[place % 6])
     }
 
-    /// The ANSI colour, one of 16, with the same hue. The nearest colour by distance would turn a pale red into a grey.
+    /// Returns the one of the 16 ANSI colours that has the same hue. Choosing by distance instead would turn a pale red
+    /// into a grey.
     static func ansi(_ red: UInt8, _ green: UInt8, _ blue: UInt8) -> UInt8 {
         let high = max(red, green, blue)
         let low = min(red, green, blue)
@@ -31,6 +32,7 @@ enum Palette {
             default: return 15
             }
         }
+        // An ANSI colour number has one bit each for red, green and blue. Adding 8 selects the bright variant.
         let middle = (Int(high) + Int(low)) / 2
         let hue: UInt8 =
             (Int(red) > middle ? 1 : 0) | (Int(green) > middle ? 2 : 0) | (Int(blue) > middle ? 4 : 0)
@@ -42,7 +44,7 @@ enum Palette {
     /// Text with a lower contrast ratio than this is hard to read.
     private static let minContrast = 3.0
 
-    /// An ANSI colour for letters; black or white if it would be hard to read on the background.
+    /// Returns the ANSI colour `index` if text in it is legible on `background`, and otherwise black or white.
     static func legible(_ index: UInt8, on background: UInt8) -> UInt8 {
         let back = luminance(background)
         func contrast(_ index: UInt8) -> Double {

@@ -33,7 +33,7 @@ extension Screen {
         cells.reserveCapacity(span.count)
         for column in span {
             var cell = column < new.count ? new[start + column] : .blank
-            // A wide letter cut by the screen's edge.
+            // Replace a wide character with a blank if the screen's edge would cut it.
             if column + Int(cell.width) > size.columns { cell = Cell(glyph: .space, width: 1, style: cell.style) }
             cells.append(written(cell))
         }
@@ -53,6 +53,7 @@ extension Screen {
         var last = end
         while first < end, old[oldStart + first] == new[newStart + first] { first += 1 }
         while last > first, old[oldStart + last - 1] == new[newStart + last - 1] { last -= 1 }
+        // Widen the span while it begins or ends inside a wide character, whose right half has width 0.
         while first > 0, first < end, new[newStart + first].width == 0 || old[oldStart + first].width == 0 {
             first -= 1
         }

@@ -2,13 +2,13 @@ import CWarrenNcurses
 import WarrenPOSIX
 
 extension Screen {
-    /// After this time without input, a paste ends even if its end was not received; milliseconds.
+    /// After this many milliseconds without input, a paste ends even if its end marker was not received.
     private static let pasteTimeout_ms: Int32 = 1_000
     /// After this time without input, the rest of a key's sequence is no longer expected.
     private static let sequenceTimeout = Duration.milliseconds(500)
 
-    /// Waits until there is input, a signal or a call of ``Waker/wake()``, at most for `timeout`, and returns all input
-    /// there is. The result is empty when the wait was ended by the waker or by time; `nil` waits without limit.
+    /// Waits for input, a signal or a call of ``Waker/wake()``, and returns all pending events. The result is empty if
+    /// the waker or the timeout ended the wait. A `timeout` of `nil` waits without limit.
     package func events(timeout: Duration? = nil) -> [InputEvent] {
         assertOpen()
         var sources = [
@@ -16,11 +16,11 @@ extension Screen {
             pollfd(fd: waker.pipe.readEnd, events: Int16(POLLIN), revents: 0),
             pollfd(fd: signals.pipe.readEnd, events: Int16(POLLIN), revents: 0),
         ]
-        var limit = Self.milliseconds(timeout)
+        var timeout_ms = Self.milliseconds(timeout)
         let isPasting = decoder.pasted != nil
-        if isPasting { limit = limit < 0 ? Self.pasteTimeout_ms : min(limit, Self.pasteTimeout_ms) }
-        let ready = signals.admitted { poll(&sources, 3, limit) }
-        // A signal may have come after the poll, or have interrupted it.
+        if isPasting { timeout_ms = timeout_ms < 0 ? Self.pasteTimeout_ms : min(timeout_ms, Self.pasteTimeout_ms) }
+        let ready = signals.admitted { poll(&sources, 3, timeout_ms) }
+        // Check for signals whatever `poll` returned, because one may have interrupted it or arrived just after it.
         var events = signals.pipe.drain().compactMap { event(of: Int32($0)) }
         if ready <= 0, events.isEmpty {
             let quiet = ContinuousClock.now - lastInput
@@ -68,7 +68,8 @@ extension Screen {
                 let event = Int32(bitPattern: value) == KEY_MOUSE ? mouse() : decoder.code(Int32(bitPattern: value))
                 if let event { events.append(event) }
             } else {
-                // Curses has waited for more after an Escape.
+                // No input is left. Curses has already waited for the rest of any sequence, so a pending Escape is a
+                // key press.
                 events += decoder.pause()
                 return
             }

@@ -43,7 +43,8 @@ package final class Screen {
 
     package internal(set) var size: Size
     package let colorDepth: ColorDepth
-    /// What the terminal can draw beyond letters: choose a chart's drawing by it. Other glyphs in a frame are replaced.
+    /// The graphical characters that the terminal can draw, which determine how charts are drawn. Any other glyph in a
+    /// frame is replaced.
     package let glyphs: GlyphSet
 
     let waker: Waker
@@ -255,14 +256,14 @@ package final class Screen {
         EmergencyRestore.arm(false)
     }
 
-    /// The descriptions to try for a `TERM`, in this order. New terminals such as Ghostty and kitty understand xterm's
-    /// sequences, and most machines lack their own descriptions.
+    /// The terminfo entries to try for a `TERM`, in order. Most machines lack the entries for new terminals such as
+    /// Ghostty and kitty, but those terminals understand xterm's sequences.
     static func descriptions(for term: String) -> [String] {
         let family = ["tmux", "screen"].contains(where: term.hasPrefix) ? "screen" : "xterm"
         return [term, family + "-256color", family, "vt100"]
     }
 
-    /// The terminal description to use.
+    /// Returns the name of the terminfo entry to use.
     ///
     /// - Throws: If the terminal cannot show a screen.
     private static func checkTerminal() throws(ScreenError) -> String {
@@ -278,7 +279,7 @@ package final class Screen {
         let wanted = ColorDepth.directTerm(
             for: term, colorTerm: variable("COLORTERM"), noColor: variable("NO_COLOR"))
         guard let wanted else { return term }
-        // If the description with direct colours is not installed, use the terminal's own.
+        // If the direct-colour entry is not installed, go back to the terminal's own entry.
         if setupterm(wanted, STDOUT_FILENO, &result) == OK, tigetflag("RGB") > 0 { return wanted }
         setupterm(term, STDOUT_FILENO, &result)
         return term
@@ -286,8 +287,9 @@ package final class Screen {
 
     private static var isUTF8: Bool { nl_langinfo(Int32(CODESET)).map { String(cString: $0) } == "UTF-8" }
 
-    /// Starts curses in a UTF-8 locale. If curses starts in another one, it sends a run of one character as `rep`, which
-    /// mosh and screen drop: 1000000 becomes 10. The frames stay in ASCII, and input is read in the user's locale.
+    /// Starts curses in a UTF-8 locale, and then restores the user's locale. In any other locale, curses compresses a
+    /// run of one character with the `rep` sequence, which mosh and GNU screen drop, so that 1000000 appears as 10. For
+    /// a user without UTF-8, frames are still drawn in ASCII, and input is still read in their locale.
     private static func startCurses(_ term: String, _ output: UnsafeMutablePointer<FILE>) -> OpaquePointer? {
         let own = setlocale(LC_CTYPE, nil).map { String(cString: $0) } ?? "C"
         defer { setlocale(LC_CTYPE, own) }
@@ -312,7 +314,8 @@ package final class Screen {
         noecho()
         nonl()
         set_escdelay(escapeDelay_ms)
-        // Reading through a pad never refreshes the screen, as reading through any other window does (curs_getch(3X)).
+        // Input is read through a pad, because reading through any other window also refreshes the screen
+        // (curs_getch(3X)).
         nodelay(pad, true)
         keypad(pad, true)
         define_key("\u{1B}[200~", KeyDecoder.pasteStart)

@@ -4,7 +4,7 @@ package enum ScreenError: Error, Hashable, Sendable {
     case notATerminal(stream: String)
     /// `TERM` is not set.
     case missingTerm
-    /// Neither a description of the terminal is installed, nor one to fall back on.
+    /// No terminfo entry is installed for this terminal, nor for `xterm`, which is the fallback.
     case unknownTerm(String)
     /// The terminal cannot move its cursor, such as `TERM=dumb`.
     case tooSimple(String)

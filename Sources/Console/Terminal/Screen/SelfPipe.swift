@@ -1,6 +1,6 @@
 import WarrenPOSIX
 
-/// A pipe by which another thread or a signal handler ends a `poll`. Neither end blocks.
+/// A pipe that another thread or a signal handler writes to in order to wake a `poll`. Both ends are non-blocking.
 final class SelfPipe: Sendable {
     let readEnd: Int32
     let writeEnd: Int32
@@ -21,12 +21,13 @@ final class SelfPipe: Sendable {
         close(writeEnd)
     }
 
-    /// Writes a byte. Safe in a signal handler. The write fails only if the pipe is full, and then `poll` ends anyway.
+    /// Writes a byte. Safe in a signal handler. A failure is ignored, because it means that the pipe is full, so `poll`
+    /// returns anyway.
     static func send(_ byte: UInt8, to writeEnd: Int32) {
         var byte = byte
-        let interrupted = errno
+        let savedErrno = errno
         _ = write(writeEnd, &byte, 1)
-        errno = interrupted
+        errno = savedErrno
     }
 
     /// Takes all bytes out of the pipe.

@@ -25,12 +25,13 @@ final class Signals {
         }
     }
 
-    /// Gives the signals their former actions back.
+    /// Restores the signal handlers that were installed before.
     func restore() {
         while var former = formerActions.popLast() { warren_restore_signal(former.signal, &former.action) }
     }
 
-    /// Runs a wait that includes the pipe. A signal that came before is written to the pipe first.
+    /// Unblocks the signals while `wait` runs, which must poll the pipe. Signals that were pending are written to the
+    /// pipe first.
     func admitted<Value>(during wait: () -> Value) -> Value {
         Screen.unblockSignals()
         defer { Screen.blockSignals() }
@@ -46,16 +47,18 @@ final class Signals {
         return set
     }
 
-    /// Whether this thread has all of them blocked.
+    /// Whether all of the `handled` signals are blocked on this thread.
     static var areBlocked: Bool {
         var blocked = sigset_t()
         pthread_sigmask(SIG_BLOCK, nil, &blocked)
         return handled.allSatisfy { sigismember(&blocked, $0) == 1 }
     }
 
-    /// Runs work while the signals that keys send are meant for another program on this terminal.
+    /// Runs `work` while discarding keyboard signals (ctrl-c, ctrl-z and quit), because they are meant for another
+    /// program that is using this terminal.
     ///
-    /// Blocking them is not enough: the thread on which swift-subprocess 1.0 waits for programs lets all signals in.
+    /// Blocking the signals is not enough, because swift-subprocess 1.0 waits for programs on a thread that unblocks
+    /// all signals.
     static func droppingTyped<Value>(during work: () -> Value) -> Value {
         // Install an empty handler, because the other program would inherit SIG_IGN but does not inherit a handler.
         let formers = [SIGINT, SIGQUIT, SIGTSTP].map { number in
@@ -65,7 +68,7 @@ final class Signals {
         }
         defer {
             for (number, var former) in formers {
-                // A pending signal that is set to be ignored is discarded (POSIX, sigaction).
+                // Discard the signal if it is pending: setting it to SIG_IGN does that (POSIX, sigaction).
                 signal(number, SIG_IGN)
                 warren_restore_signal(number, &former)
             }

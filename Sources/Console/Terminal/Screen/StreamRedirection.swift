@@ -3,7 +3,7 @@ import WarrenPOSIX
 
 /// Redirects standard output and error to a log file, so that no library writes over the screen.
 struct StreamRedirection {
-    /// The terminal, for the screen itself.
+    /// A duplicate of the original standard output, through which the screen still reaches the terminal.
     let terminal: Int32
     private let errors: Int32
     private let log: Int32
@@ -34,8 +34,8 @@ struct StreamRedirection {
         dup2(errors, STDERR_FILENO)
     }
 
-    /// Redirects the screen's own output to the log, because other threads still run for a moment after a trap. Safe in
-    /// a signal handler.
+    /// Redirects the screen's file descriptor to the log, because other threads could still draw for a moment after a
+    /// crash. Safe in a signal handler.
     func silence(_ screen: Int32) { dup2(log, screen) }
 
     /// Closes the duplicated streams and the log.

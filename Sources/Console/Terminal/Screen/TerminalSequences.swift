@@ -7,19 +7,19 @@ import WarrenPOSIX
     import Foundation
 #endif
 
-/// The few sequences curses does not send itself.
+/// The few escape sequences that curses does not send itself.
 enum TerminalSequences {
     /// Bracketed paste (xterm control sequences, mode 2004): pasted text comes between brackets.
     static let pasteOn = Array("\u{1B}[?2004h".utf8)
     static let pasteOff = Array("\u{1B}[?2004l".utf8)
 
-    /// Mouse reports in decimal numbers (mode 1006). The descriptions of tmux and screen ask only for the old protocol,
-    /// which ends at column 223.
+    /// Turns on mouse reports with decimal coordinates (mode 1006). The terminfo entries of tmux and screen enable only
+    /// the old protocol, which cannot report columns beyond 223.
     static let wideMouseOn = Array("\u{1B}[?1006h".utf8)
     static let wideMouseOff = Array("\u{1B}[?1006l".utf8)
 
-    /// Restores the terminal for the shell without curses: mouse and paste reports off, plain letters, cursor visible,
-    /// keypad and screen as before.
+    /// The bytes that restore the terminal for the shell without calling curses. They turn off mouse and paste reports,
+    /// reset text attributes and the keypad, show the cursor, and leave the alternate screen.
     static func leave() -> [UInt8] {
         var bytes = pasteOff
         if capability("kmous") != nil {
@@ -33,8 +33,8 @@ enum TerminalSequences {
     private static let maxCopyBytes = 74_994
     private static let maxCopyBytesThroughScreen = 740
 
-    /// Copies a text to the terminal's clipboard (xterm control sequences, OSC 52); nil if it is longer than terminals
-    /// accept. GNU screen passes the request on only inside a short control string.
+    /// The sequence that copies text to the terminal's clipboard (xterm control sequences, OSC 52); nil if the text is
+    /// longer than terminals accept. GNU screen forwards the sequence only if it is wrapped in a short control string.
     static func copy(_ text: String, throughScreen: Bool = false) -> [UInt8]? {
         let limit = throughScreen ? maxCopyBytesThroughScreen : maxCopyBytes
         let encoded = Data(text.utf8).base64EncodedData()
@@ -43,7 +43,8 @@ enum TerminalSequences {
         return throughScreen ? Array("\u{1B}P".utf8) + request + Array("\u{1B}\\".utf8) : request
     }
 
-    /// Writes all bytes directly. The order is right, because curses' buffer is empty between two refreshes.
+    /// Writes all bytes to the terminal, bypassing curses. They cannot overtake curses' output, because its buffer is
+    /// empty between two refreshes.
     static func write(_ bytes: [UInt8], to descriptor: Int32) {
         bytes.withUnsafeBytes { buffer in
             var rest = buffer[...]

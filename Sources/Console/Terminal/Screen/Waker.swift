@@ -4,7 +4,7 @@
 package final class Waker: Sendable {
     let pipe: SelfPipe
 
-    /// A waker, to be given to a screen.
+    /// Creates a waker to pass to a screen.
     /// - Throws: If the process may open no more files.
     package init() throws(ScreenError) { pipe = try SelfPipe() }
 

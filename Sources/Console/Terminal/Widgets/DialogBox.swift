@@ -2,7 +2,7 @@
 package struct DialogBox: Hashable, Sendable {
     /// The text in the upper edge.
     package var title: String
-    /// The look of edge and inside.
+    /// The style of the border and of the area inside it.
     package var style: Style
     package var titleStyle: Style
 

@@ -1,6 +1,6 @@
 /// What a terminal can draw beyond letters, from the fewest glyphs to the most.
 package enum GlyphSet: Int, Comparable, Sendable, CaseIterable {
-    /// ASCII only: no UTF-8 locale, or a terminal from before it.
+    /// ASCII only, because the locale is not UTF-8 or the terminal predates UTF-8.
     case ascii
     /// Lines and blocks, as in the fonts of the Linux console.
     case block

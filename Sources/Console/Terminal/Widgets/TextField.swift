@@ -25,11 +25,12 @@ package struct TextField: Hashable, Sendable {
         return field
     }
 
-    /// Inserts typed or pasted text at the cursor. Control characters are left out, in one line also line ends.
+    /// Inserts typed or pasted text at the cursor. Control characters are dropped, except for newlines and tabs if the
+    /// field ``takesLines``.
     package mutating func insert(_ text: String) {
-        let free = max(maximumLength - characters.count, 0)
+        let remainingCapacity = max(maximumLength - characters.count, 0)
         var taken: [Character] = []
-        for character in text where taken.count < free {
+        for character in text where taken.count < remainingCapacity {
             // A terminal pastes a line end as a carriage return.
             if takesLines, ["\n", "\r", "\r\n", "\t"].contains(character) {
                 taken.append(character == "\t" ? "\t" : "\n")
@@ -65,7 +66,7 @@ package struct TextField: Hashable, Sendable {
         return true
     }
 
-    /// Each line as a field of its own, and the place of the one that has the cursor.
+    /// Each line as a separate field, and the index of the line that contains the cursor.
     package var lines: (all: [TextField], cursor: Int) {
         let all = characters.split(separator: "\n", omittingEmptySubsequences: false)
         let fields = all.map { line in
@@ -78,26 +79,28 @@ package struct TextField: Hashable, Sendable {
     }
 
     private mutating func moveToLine(_ place: Int) {
-        let (all, own) = lines
+        let (all, current) = lines
         cursor =
-            all[..<place].reduce(0) { $0 + $1.characters.count + 1 } + min(all[own].cursor, all[place].characters.count)
+            all[..<place].reduce(0) { $0 + $1.characters.count + 1 }
+            + min(all[current].cursor, all[place].characters.count)
     }
 
-    /// Draws it in one row, scrolled so that the cursor shows; `hasFocus` puts the terminal's cursor there.
+    /// Draws the field in one row, scrolled so that the cursor is visible. With `hasFocus`, the terminal's cursor is
+    /// moved to the field's cursor.
     package func draw(
         into frame: inout Frame, column: Int, row: Int, width: Int, style: Style = .plain, hasFocus: Bool = true
     ) {
         guard width > 0 else { return }
         let shown = characters.map(String.init)
         var start = 0
-        var before = shown[..<cursor].reduce(0) { $0 + TextWidth.of($1) }
-        while before >= width, start < cursor {
-            before -= TextWidth.of(shown[start])
+        var widthBeforeCursor = shown[..<cursor].reduce(0) { $0 + TextWidth.of($1) }
+        while widthBeforeCursor >= width, start < cursor {
+            widthBeforeCursor -= TextWidth.of(shown[start])
             start += 1
         }
         frame.fill(Rect(column: column, row: row, columns: width, rows: 1), style: style)
         frame.put(shown[start...].joined(), column: column, row: row, style: style, width: width)
-        if hasFocus { frame.cursor = Frame.Cursor(column: Rect.near(column) + before, row: row) }
+        if hasFocus { frame.cursor = Frame.Cursor(column: Rect.near(column) + widthBeforeCursor, row: row) }
     }
 
     private var wordStart: Int {

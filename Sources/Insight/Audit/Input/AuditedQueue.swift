@@ -17,7 +17,8 @@ final class AuditedQueue {
     var id: QueueID { info.id }
     var name: String { info.name }
     var isDurable: Bool { info.durable != false }
-    /// Whether it is declared to be deleted with its consumers, so that its author does not expect messages to stay.
+    /// Whether the queue is transient and also auto-deletes or expires, which shows that its messages are not meant to
+    /// last.
     var isTemporary: Bool {
         let deletesItself = info.autoDelete == true || expires != nil
         return !isDurable && deletesItself
@@ -40,11 +41,12 @@ final class AuditedQueue {
         }
         return rules["delayed-retry-min"]?.integerValue
     }
-    /// Whether it keeps dead letters until their queues confirm them (RabbitMQ, "Quorum Queues": dead lettering).
+    /// Whether the queue keeps each dead letter until the target queues confirm it (RabbitMQ, "Quorum Queues": dead
+    /// lettering).
     var keepsDeadLetters: Bool { wantsAtLeastOnce && refusesWhenFull }
 
-    /// Nil for a queue that is not audited: an exclusive one, which ends with its connection anyway, or one of a plugin's
-    /// type.
+    /// Nil for a queue that is not audited: an exclusive one, which ends with its connection anyway, or one of a
+    /// plugin's type.
     init?(_ info: QueueInfo, _ policies: PolicyIndex, on broker: EndpointCapabilities) {
         // LavinMQ accepts the type quorum and makes a classic queue.
         let type = broker.product == .lavinMQ && info.type == .quorum ? nil : info.type
@@ -60,7 +62,7 @@ final class AuditedQueue {
         }
     }
 
-    /// Whether the declaration has a setting, so that no policy can change it.
+    /// Whether the setting is an `x-` argument of the queue's declaration, which no policy can change.
     func declares(_ setting: String) -> Bool { info.arguments["x-" + setting] != nil }
 
     /// Whether an argument or a policy has a setting.

@@ -12,13 +12,13 @@ extension BrokerSnapshot {
         self.init(source: file, broker: EndpointCapabilities(product: .rabbitMQ, version: version))
         isLive = false
         isVersionAssumed = definitions.rabbitVersion == nil
-        let unnamed = only ?? "/"
-        readPolicies(definitions, unnamed: unnamed)
+        let defaultVhost = only ?? "/"
+        readPolicies(definitions, unnamed: defaultVhost)
         if let only { policies.removeAll { $0.vhost.exact != only.exact } }
         let index = PolicyIndex(policies, on: broker)
         let defaults = Dictionary((definitions.vhosts ?? []).map { ($0.name.exact, $0.defaultQueueType) }) { $1 }
         queues = (definitions.queues ?? []).map { declared in
-            var queue = QueueInfo(vhost: declared.vhost ?? unnamed, name: declared.name)
+            var queue = QueueInfo(vhost: declared.vhost ?? defaultVhost, name: declared.name)
             queue.durable = declared.durable
             queue.autoDelete = declared.autoDelete
             queue.arguments = declared.arguments
@@ -30,7 +30,7 @@ extension BrokerSnapshot {
             return queue
         }
         exchanges = (definitions.exchanges ?? []).map { declared in
-            var exchange = ExchangeInfo(vhost: declared.vhost ?? unnamed, name: declared.name)
+            var exchange = ExchangeInfo(vhost: declared.vhost ?? defaultVhost, name: declared.name)
             exchange.type = declared.type
             exchange.durable = declared.durable
             exchange.arguments = declared.arguments
@@ -41,7 +41,7 @@ extension BrokerSnapshot {
         }
         bindings = (definitions.bindings ?? []).map {
             BindingInfo(
-                vhost: $0.vhost ?? unnamed, source: $0.source, destination: $0.destination,
+                vhost: $0.vhost ?? defaultVhost, source: $0.source, destination: $0.destination,
                 destinationType: $0.destinationType, routingKey: $0.routingKey, arguments: $0.arguments)
         }
         // A shovel that reads from an exchange binds a queue of its own when it starts.
@@ -51,11 +51,11 @@ extension BrokerSnapshot {
             }
             bindings.append(
                 BindingInfo(
-                    vhost: shovel.vhost ?? unnamed, source: source, destination: "of the shovel \(shovel.name)",
+                    vhost: shovel.vhost ?? defaultVhost, source: source, destination: "of the shovel \(shovel.name)",
                     routingKey: fields["src-exchange-key"]?.stringValue ?? ""))
         }
         let parameters = (definitions.parameters ?? []).map {
-            ParameterInfo(vhost: $0.vhost ?? unnamed, component: $0.component, name: $0.name, value: $0.value)
+            ParameterInfo(vhost: $0.vhost ?? defaultVhost, component: $0.component, name: $0.name, value: $0.value)
         }
         forwarders = Forwarders(parameters: parameters)
         addStandardExchanges()
@@ -87,7 +87,7 @@ extension BrokerSnapshot {
         }
     }
 
-    /// Every vhost has these exchanges, and no file lists them (AMQP 0-9-1 §3.1.3).
+    /// Adds the `amq.*` exchanges, which every vhost has but no definitions file lists (AMQP 0-9-1 §3.1.3).
     private mutating func addStandardExchanges() {
         let types = [
             "amq.direct": "direct", "amq.fanout": "fanout", "amq.topic": "topic", "amq.headers": "headers",

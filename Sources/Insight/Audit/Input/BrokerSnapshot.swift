@@ -23,7 +23,7 @@ package struct BrokerSnapshot: Sendable {
     var gaps: [String] = []
     /// The policies of a file that could not be matched to its queues and exchanges.
     var leftOut: [(policy: PolicyInfo, cause: String)] = []
-    /// Whether this is a file that does not name its release.
+    /// Whether the snapshot is from a file that names no RabbitMQ version, so that the version was guessed.
     var isVersionAssumed = false
 
     /// Whether there is no queue and no exchange to audit.
@@ -44,7 +44,8 @@ package struct BrokerSnapshot: Sendable {
         -> BrokerSnapshot
     {
         var survey = BrokerSnapshot(source: endpoint.address, broker: try await endpoint.capabilities())
-        // Queues come first. A client declares the dead-letter exchange before the queue, so the later lists have it.
+        // Read the queues first. A client declares a dead-letter exchange before its queue, so the exchange of a queue
+        // that was just declared is sure to be in the later lists.
         survey.queues = try await endpoint.everyQueue(vhost: vhost)
         survey.exchanges = try await endpoint.everyExchange(vhost: vhost)
         survey.bindings = try await endpoint.bindings(.all(vhost: vhost))
@@ -90,7 +91,8 @@ package struct BrokerSnapshot: Sendable {
             gaps.append(
                 "Only the clients and vhosts of \(user.name) were checked. The rest require the monitoring tag.")
         }
-        // This is the most expensive list, and only durable classic queues need it.
+        // The list with the queues' byte counts is the most expensive request, so skip it unless there are durable
+        // classic queues, which are the only ones that need it.
         let candidates = queues.indices.filter {
             queues[$0].durable == true && queues[$0].type ?? .classic == .classic
         }

@@ -21,7 +21,8 @@ package struct VhostDefinitions: Sendable {
         self.forwarders = forwarders
     }
 
-    /// The warnings and critical findings that `before` does not have, or has with a lower severity. The worst come first.
+    /// The warnings and critical findings that `before` does not have, or has with a lower severity. The worst come
+    /// first.
     package func findings(addedSince before: VhostDefinitions, on broker: EndpointCapabilities) -> [Finding] {
         let known = Dictionary(before.findings(on: broker).map { ($0.key, $0.severity) }, uniquingKeysWith: max)
         return findings(on: broker).filter { $0.severity > (known[$0.key] ?? .note) }

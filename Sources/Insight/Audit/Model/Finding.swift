@@ -12,9 +12,10 @@ package struct Finding: Hashable, Sendable {
     package let subject: Subject
     /// What is lost and when, in one sentence.
     package let loss: String
-    /// The change that closes the path, in words.
+    /// How to prevent the loss, in words.
     package let remedy: String
-    /// The remedy as requests to the broker; empty if a client must change, or the broker has no such request.
+    /// The remedy as requests to the broker. Empty if the remedy is a change in a client, or if the broker has no
+    /// request for it.
     package var changes: [FixStep] = []
     /// The queues whose grades it lowers.
     package var queues: [QueueID] = []
@@ -60,7 +61,7 @@ package struct Path: Hashable, Sendable {
     package struct Step: Hashable, Sendable {
         package let kind: Kind
         package let name: String
-        /// How messages get here from the step before, such as a routing key; empty if there is nothing to say.
+        /// How messages get here from the previous step, such as by a routing key; may be empty.
         package var via = ""
         /// Whether the messages are lost here.
         package var isWeak = false
@@ -79,7 +80,7 @@ package struct Path: Hashable, Sendable {
     /// The sign before the weak step.
     package static let mark = "×"
 
-    /// The steps in the order of the messages.
+    /// The steps, in the order in which messages pass through them.
     package let steps: [Step]
 
     init(_ steps: [Step]) { self.steps = steps }

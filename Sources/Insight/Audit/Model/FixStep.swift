@@ -1,6 +1,6 @@
 package import WarrenManagementModel
 
-/// A request to the broker that closes a path. None of them deletes a message.
+/// A request to the broker that helps to fix an audit finding. No step deletes a message.
 package enum FixStep: Hashable, Sendable {
     /// Declares a durable queue with these arguments.
     case declareQueue(QueueID, arguments: [String: JSONValue])
@@ -18,7 +18,7 @@ package enum FixStep: Hashable, Sendable {
     /// Spreads the leaders of quorum queues over the nodes.
     case spreadLeaders
 
-    /// What it does, and what the user must know before.
+    /// What the step does, and what the user must know before applying it.
     package var sentence: String {
         switch self {
         case .declareQueue(let id, let arguments):
@@ -91,8 +91,8 @@ package enum FixStep: Hashable, Sendable {
     private static let membershipTimeout: Duration = .seconds(15)
     private static let membershipRetryInterval: Duration = .milliseconds(250)
 
-    /// A Raft group accepts one membership change at a time, so a refusal may only mean that the previous one is still
-    /// in progress.
+    /// Adds a member, and retries if the broker refuses. A Raft group accepts one membership change at a time, so a
+    /// refusal may only mean that the previous change is still in progress.
     private static func addMember(
         of queue: QueueID, on node: String, at endpoint: any ReplicaInspecting
     ) async throws(EndpointError) {

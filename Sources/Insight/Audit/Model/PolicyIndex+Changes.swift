@@ -1,7 +1,8 @@
 import WarrenManagementModel
 
 extension PolicyIndex {
-    /// The change that gives one queue or exchange more settings, and leaves all others as they are.
+    /// A step that adds settings to one queue or exchange without affecting other objects. It sets a policy that
+    /// matches only this object, has the highest priority, and repeats the settings of the `old` policy.
     func adding(
         _ settings: [String: JSONValue], to id: ObjectID, among kind: String, whosePolicyIs old: String?
     ) -> FixStep {

@@ -25,9 +25,9 @@ package enum Grade: String, CaseIterable, Sendable, Codable {
     case a = "A"
     /// Only notes.
     case b = "B"
-    /// Warnings of one rule.
+    /// The worst findings are warnings, all from the same rule.
     case c = "C"
-    /// Warnings of several rules.
+    /// The worst findings are warnings, from several rules.
     case d = "D"
     /// A critical finding.
     case f = "F"
@@ -41,7 +41,7 @@ package enum Grade: String, CaseIterable, Sendable, Codable {
         }
     }
 
-    /// What it stands for.
+    /// What the grade means, in a few words.
     package var meaning: String {
         switch self {
         case .a: "no findings"

@@ -15,8 +15,8 @@ extension AuditReport {
         ]
     }
 
-    /// The findings in SARIF 2.1.0, for the code scanning of CI systems. `version` is that of the program, and `uri` that
-    /// of the audited file or broker.
+    /// The findings in SARIF 2.1.0, for the code scanning of CI systems. `version` is Warren's version, and `uri`
+    /// identifies the audited file or broker.
     package func sarif(version: String, uri: String) -> JSONValue {
         let rules = Rule.allCases.map { rule -> JSONValue in
             [

@@ -12,7 +12,7 @@ extension AuditReport {
         grade.map { "Grade \($0.rawValue): \(counts)." } ?? "No grade, because the audit is incomplete: \(counts)."
     }
 
-    /// Makes the name of an object, with its vhost if there are several.
+    /// A function that formats an object's name, and adds its vhost if the report covers several vhosts.
     private var naming: (ObjectID) -> String {
         let hasSeveral = hasSeveralVhosts
         return { hasSeveral && !$0.vhost.isEmpty ? "\($0.name) in \($0.vhost)" : $0.name }

@@ -9,7 +9,7 @@ package import WarrenManagementModel
 package struct AuditReport: Sendable {
     /// The broker's address, or the file's path.
     package let source: String
-    /// Product and version; for a file those whose defaults were assumed.
+    /// The broker's product and version. For a file, this is the version whose defaults were assumed.
     package let product: String
     /// False for a file of definitions.
     package let isLive: Bool
@@ -21,9 +21,10 @@ package struct AuditReport: Sendable {
     package let grade: Grade?
     /// The number of audited queues: all but the exclusive ones.
     let queueCount: Int
-    /// The grade of each audited queue. In a vhost with a policy that was left out, no queue has a grade.
+    /// The grade of each audited queue. If the audit could not evaluate a policy, no queue in that policy's vhost has a
+    /// grade.
     package let grades: [QueueID: Grade]
-    /// What the audit could not know, and other things that the reader must know, in sentences.
+    /// Notes for the reader in whole sentences, such as what the audit could not check.
     package let remarks: [String]
 
     /// Applies every rule to a snapshot, and leaves out the findings that the ignore list names.
@@ -32,7 +33,7 @@ package struct AuditReport: Sendable {
         let all = auditor.findings
         let (kept, unused) = ignores.apply(to: all)
         let ranks = Dictionary(uniqueKeysWithValues: zip(Rule.allCases, 0...))
-        // Sorting the findings themselves would copy them many times.
+        // Sort indices by small keys, because sorting the findings themselves would copy them many times.
         let keys = kept.map { (severity: $0.severity, rank: ranks[$0.rule] ?? 0, id: $0.subject.id) }
         findings = kept.indices.sorted {
             (keys[$1].severity, keys[$0].rank, keys[$0].id) < (keys[$0].severity, keys[$1].rank, keys[$1].id)
@@ -41,8 +42,8 @@ package struct AuditReport: Sendable {
         product = survey.broker.productTitle
         isLive = survey.isLive
         ignored = all.count - kept.count
-        let known = Set(survey.leftOut.map(\.policy))
-        let leftOut = survey.leftOut + auditor.policies.leftOut.filter { !known.contains($0.policy) }
+        let alreadyLeftOut = Set(survey.leftOut.map(\.policy))
+        let leftOut = survey.leftOut + auditor.policies.leftOut.filter { !alreadyLeftOut.contains($0.policy) }
         var remarks = survey.gaps + leftOut.map { "The policy \($0.policy.name) was left out: \($0.cause)." }
         grade = remarks.isEmpty ? Grade(findings) : nil
         queueCount = auditor.queuesByID.count

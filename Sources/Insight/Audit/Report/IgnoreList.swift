@@ -50,7 +50,7 @@ package struct IgnoreList: Sendable {
     /// Ignores nothing.
     package init() {}
 
-    /// The findings that no line names, and the numbers of the lines that name no finding.
+    /// Returns the findings that no line matches, and the numbers of the lines that match no finding.
     func apply(to findings: [Finding]) -> (kept: [Finding], unused: [Int]) {
         var used: Set<Int> = []
         let kept = findings.filter { finding in

@@ -3,7 +3,8 @@ import WarrenTopology
 
 /// The rules about publishers and consumers.
 extension Auditor {
-    /// The broker does not say which exchanges a channel publishes to, so these findings lower only the broker's grade.
+    /// The findings about publishers. They lower the broker's grade but no queue's, because the broker does not report
+    /// which exchanges a channel publishes to.
     var publishers: [Finding] {
         let clients = Dictionary(grouping: survey.channels) {
             ObjectID(vhost: $0.vhost ?? "", name: Self.client($0.connectionDetails, user: $0.user))
@@ -50,15 +51,17 @@ extension Auditor {
     private func otherCauseOfDrops(_ channels: [ChannelInfo], in vhost: String) -> String? {
         guard survey.broker.product == .rabbitMQ else { return nil }
         if delayingVhosts.contains(vhost) { return "delayed messages" }
-        // Seen on 3.10.8, not on 4.3.6. A client that replies also consumes.
+        // RabbitMQ 3.10.8 counts direct replies as dropped, but 4.3.6 does not. Only a client that also consumes can be
+        // sending replies.
         let mayReply = !survey.broker.isAtLeast(4, 3) && channels.contains { $0.consumerCount ?? 0 > 0 }
         return mayReply ? "direct replies" : nil
     }
 
     func consuming(of queue: AuditedQueue) -> [Finding] {
-        // A stream keeps its messages after a delivery. A link of AMQP 1.0 has its credit instead of a prefetch.
+        // Streams are skipped, because they keep their messages after a delivery.
         guard queue.kind != .stream, !queue.isTemporary, var all = consumers[queue.id] else { return [] }
-        // A shovel or a link inside the broker has no address. Other rules judge it by its definition.
+        // Skip the consumers of shovels and federation links that run inside the broker, which have no peer address.
+        // The forwarding rules check those by their definitions.
         if survey.forwarders.all.contains(where: { $0.consumes(queue.id) || $0.source == nil }) {
             all.removeAll { $0.channelDetails?.peerHost == nil && !$0.isLink }
         }
@@ -76,6 +79,7 @@ extension Auditor {
                     loss: "When the consumer crashes, all deliveries that it has not processed yet are lost.",
                     remedy: "Use manual acks in the client, and acknowledge after the work is done."))
         }
+        // AMQP 1.0 links are skipped, because they are limited by their credit instead of a prefetch.
         let unlimited = all.filter {
             $0.ackRequired == true && $0.prefetchCount == 0 && !$0.isLink
                 && !limitedChannels.contains($0.channelDetails?.name ?? "")

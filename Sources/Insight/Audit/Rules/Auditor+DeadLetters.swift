@@ -3,7 +3,7 @@ import WarrenTopology
 
 /// The rules about dead-letter exchanges (RabbitMQ, "Dead Letter Exchanges").
 extension Auditor {
-    /// The longest cycle of dead-letter queues that is found.
+    /// The search for dead-letter cycles follows at most this many queues.
     private static let maxCycleLength = 8
 
     /// For each queue, the routes of its dead letters, and the queues that dead-letter into it.
@@ -51,8 +51,8 @@ extension Auditor {
         }
     }
 
-    /// What happens to dead letters that reach no queue, and how severe that is. It is less severe for a file, which
-    /// may lack objects that clients declare.
+    /// What happens to dead letters that reach no queue, and how severe that is. The severity is lower when a file is
+    /// audited, because clients may declare the missing objects at run time.
     private func fate(in queue: AuditedQueue) -> (severity: Severity, words: String) {
         if queue.keepsDeadLetters {
             return (.warning, "\(letters(of: queue)) pile up in the queue, where no consumer gets them")
@@ -103,7 +103,7 @@ extension Auditor {
         var queue = start
         var steps = [Path.Step]()
         for _ in 0..<Self.maxCycleLength {
-            // A cycle that needs a delivery limit is reported only at the queue that has it.
+            // If a cycle depends on a delivery limit, report it only for the queue that has the limit.
             let startsAtLimit = queue === start && queue.deliveryLimit != nil
             let passesOn = queue.messageTTL != nil || queue.dropsHead || startsAtLimit
             guard passesOn, let exchange = queue.deadLetterExchange, let own = routes[queue.id], let route = own.first,
@@ -135,16 +135,16 @@ extension Auditor {
             remedy: "Route such messages to a queue without a dead-letter exchange.")
     }
 
-    /// A finding if every queue of the route can lose messages in a way that the source cannot.
+    /// A finding if every target queue of the route can lose messages in a way that the source `queue` cannot.
     private func unsafe(_ route: DeadLetterRoute, of queue: AuditedQueue, findings: [QueueID: [Finding]]) -> Finding? {
         let targets = route.queueIDs(in: queue.id.vhost)
         guard let exchange = queue.deadLetterExchange else { return nil }
-        let shared = (findings[queue.id] ?? []).map(\.rule)
+        let rulesOfSource = (findings[queue.id] ?? []).map(\.rule)
         var reasons: [String] = []
         for id in targets {
             guard let target = queuesByID[id] else { return nil }
-            let weakness = findings[id]?.first { Self.weaknesses[$0.rule] != nil && !shared.contains($0.rule) }
-            // The source ignores the nack of a full queue, unless it dead-letters at least once.
+            let weakness = findings[id]?.first { Self.weaknesses[$0.rule] != nil && !rulesOfSource.contains($0.rule) }
+            // A full target nacks a dead letter, which is then lost unless the source dead-letters at least once.
             let refuses = target.limitsLength && target.refusesWhenFull && !queue.keepsDeadLetters && target !== queue
             guard let reason = weakness.flatMap({ Self.weaknesses[$0.rule] }) ?? (refuses ? "is full" : nil) else {
                 return nil

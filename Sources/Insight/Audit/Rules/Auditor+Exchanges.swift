@@ -4,7 +4,8 @@ import WarrenTopology
 /// The rules about exchanges.
 extension Auditor {
     var exchanges: [Finding] {
-        // A broken dead-letter exchange or alternate exchange is reported where it is used.
+        // Collect the exchanges that serve as dead-letter or alternate exchanges. If one of them is unbound, that is
+        // reported for the queue or exchange that uses it.
         let used = Set(
             queues.compactMap { queue in queue.deadLetterExchange.map { ObjectID(vhost: queue.id.vhost, name: $0) } }
                 + routing.exchanges.compactMap { id, exchange in
@@ -30,7 +31,7 @@ extension Auditor {
     private func unbound(_ exchange: RoutingExchange) -> Finding? {
         let info = exchange.info
         guard exchange.alternate == nil, queues(from: info.id, key: nil) == [] else { return nil }
-        // Its bindings may come and go with its subscribers, so only traffic shows that messages are lost.
+        // An exchange's bindings may come and go with its subscribers, so only traffic proves that messages are lost.
         let hasReceived = (info.publishIn?.value ?? 0) > 0
         let isReceiving = (info.publishIn?.rate ?? 0) > 0
         let hasNeverRouted = (info.publishOut?.value ?? 0) == 0
@@ -55,7 +56,8 @@ extension Auditor {
 
     private func alternate(of exchange: RoutingExchange) -> Finding? {
         let info = exchange.info
-        // A policy for all exchanges applies to the alternate exchange too, and to the broker's own.
+        // A policy that matches all exchanges also sets an alternate on the alternate exchange itself and on unused
+        // `amq.*` exchanges, so skip those. Also skip a fanout with bindings, which routes every message.
         guard let name = exchange.alternate, name.exact != info.name.exact,
             !info.name.hasPrefix("amq.") || !exchange.bindings.isEmpty,
             exchange.type != "fanout" || exchange.bindings.isEmpty
@@ -91,7 +93,8 @@ extension Auditor {
                 && queuesByID[QueueID(vhost: $0.vhost, name: $0.destination)]?.isDurable == true
         }
         guard let first = bound.first else { return nil }
-        // A Warren cluster and RabbitMQ 4.3 keep all declarations in a Raft log. The drill `durability` shows this.
+        // A Warren cluster and RabbitMQ 4.3 keep all declarations in a Raft log, so transient exchanges survive a
+        // restart. The `durability` drill shows this.
         let isKept =
             survey.broker.product == .warren
             ? nodes.count > 1 : survey.broker.isRabbitMQ4 && survey.broker.isAtLeast(4, 3)

@@ -4,14 +4,17 @@ import WarrenTopology
 
 /// The rules about shovels and federation links.
 extension Auditor {
-    /// An upstream gets at most one finding per rule, however many links use it.
+    /// The findings about shovels and federation. An upstream gets at most one finding per rule, however many links use
+    /// it.
     var forwarding: [Finding] {
-        let known = survey.forwarders
+        let forwarders = survey.forwarders
         let links =
-            known.links
-            ?? survey.exchanges.flatMap { known.links(of: $0.id, policy: policies.definition($0.policy, in: $0.vhost)) }
+            forwarders.links
+            ?? survey.exchanges.flatMap {
+                forwarders.links(of: $0.id, policy: policies.definition($0.policy, in: $0.vhost))
+            }
         let vhosts = Set(survey.exchanges.map(\.vhost.exact))
-        let audited = (known.shovels + links).filter { forwarder in
+        let audited = (forwarders.shovels + links).filter { forwarder in
             [forwarder.id, forwarder.destination?.id].contains { $0.map { vhosts.contains($0.vhost.exact) } == true }
         }
         let findings = audited.flatMap { [withoutTarget($0), unconfirmed($0), backlog(of: $0)].compactMap { $0 } }
@@ -41,7 +44,7 @@ extension Auditor {
                 loss: "The shovel drops every message, because \(end.title) routes them to no queue.",
                 remedy: "Bind a queue to \(end.id.name), or delete the shovel.")
         }
-        // A shovel declares its queue when it connects.
+        // A shovel declares its queue when it connects, so a missing queue matters only if it is already connected.
         guard shovel.isConnected == true else { return nil }
         let holdsMessages = shovel.destinationProtocol == "local"
         return finding(

@@ -17,8 +17,8 @@ extension Auditor {
             ]
         }
         var found: [Finding] = []
-        // RabbitMQ keeps `messages` and `messages_persistent` in different tables, which may differ in age. The two
-        // byte counts are in the same table, so they can be compared.
+        // Compare byte counts rather than `messages` and `messages_persistent`. RabbitMQ keeps those two in different
+        // tables that may be updated at different times, whereas both byte counts are in the same table.
         if queue.kind == .classic, !collectsLog(queue), let all = queue.info.messageBytes,
             let kept = queue.info.messageBytesPersistent,
             all > kept, kept >= 0
@@ -38,7 +38,7 @@ extension Auditor {
                     loss: "The queue is durable, but deleted with all its messages when its last consumer leaves.",
                     remedy: "Recreate it without auto-delete."))
         }
-        // The MQTT plugin sets the expiry: it is the end of the client's session.
+        // Skip MQTT queues, because the plugin sets their expiry to end the client's session.
         if let expires = queue.expires, queue.info.mqttClient == nil {
             found.append(
                 finding(
@@ -51,13 +51,14 @@ extension Auditor {
         return found
     }
 
-    /// Whether the queue receives only the broker's log. The broker publishes it as transient messages without
-    /// confirms, and the log never ends, so a limit is appropriate.
+    /// Whether the queue receives only the broker's log. Transient messages and limits are not reported for such a
+    /// queue, because the broker publishes its log as transient messages without confirms, and the log never ends.
     private func collectsLog(_ queue: AuditedQueue) -> Bool {
         routing.bindingsToQueue[queue.id]?.allSatisfy { $0.source == ExchangeInfo.logName } == true
     }
 
-    /// Messages that a queue without a dead-letter exchange drops. `sources` are the queues that dead-letter into it.
+    /// Findings about messages that are dropped at a limit because the queue has no dead-letter exchange. `sources` are
+    /// the queues that dead-letter into it.
     func limits(of queue: AuditedQueue, deadLettersFrom sources: [AuditedQueue]) -> [Finding] {
         guard queue.deadLetterExchange == nil, !queue.isTemporary, !collectsLog(queue) else { return [] }
         let holdsDeadLetters = !sources.isEmpty
@@ -71,13 +72,15 @@ extension Auditor {
                 ? addingDeadLetters(to: queue) : setting(["overflow": "reject-publish"], of: queue)
             found.append(
                 finding(
-                    // The default surprises people. An author who has written `drop-head` wants it.
+                    // Dropping by default surprises people, but an explicit `drop-head` is intended, so it is only a
+                    // note.
                     .dropHead, queue.overflow == "drop-head" ? .note : .warning, queue,
                     loss: "Beyond \(limit.joined(separator: " or ")) the oldest messages are dropped, although they "
                         + "were confirmed."
                         + (hasPriorities(queue)
                             ? " If messages have priorities, the most urgent one is dropped first." : ""),
-                    // Most queues ignore the nack for a dead letter.
+                    // For a dead-letter queue, reject-publish does not help, because most source queues ignore the
+                    // nack.
                     remedy: holdsDeadLetters
                         ? "Remove the limit: a full queue also loses the dead letters that it refuses."
                         : deadLetterConflict(of: queue)
@@ -104,7 +107,7 @@ extension Auditor {
         return survey.broker.product == .rabbitMQ && survey.broker.isAtLeast(4, 3)
     }
 
-    /// A delayed retry that cannot happen.
+    /// A finding if messages expire before their delayed retry is due.
     func retries(of queue: AuditedQueue) -> [Finding] {
         guard let delay = queue.minRetryDelay, let ttl = queue.messageTTL, ttl <= delay else { return [] }
         return [
@@ -134,7 +137,7 @@ extension Auditor {
             "A message that has exceeded the delivery limit of \($0.name) is already over this queue's limit of \(limit). "
                 + "It is dropped as soon as a client puts it back, even one that only browses."
         }
-        // The chain of dead-letter queues must end somewhere.
+        // This is itself a dead-letter queue, so suggest lifting its limit rather than adding yet another such queue.
         let canLift = survey.broker.product == .warren || survey.broker.isRabbitMQ4
         return finding(
             .deliveryLimit, isDefault && overLimit == nil ? .note : .warning, queue,
@@ -165,8 +168,9 @@ extension Auditor {
         }
     }
 
-    /// The changes that give a queue a dead-letter exchange. If a policy that matches but does not apply has one, that
-    /// is used. Otherwise the queue gets its own dead-letter queue, through the default exchange.
+    /// The changes that give a queue a dead-letter exchange. If a policy that matches the queue but is not in effect
+    /// names one, that exchange is used. Otherwise the queue gets its own dead-letter queue, through the default
+    /// exchange.
     func addingDeadLetters(to queue: AuditedQueue) -> [FixStep] {
         if let loser = losingPolicy(of: queue) { return setting(loser.definition, of: queue) }
         guard !queue.declares("dead-letter-routing-key") else { return [] }
@@ -179,8 +183,8 @@ extension Auditor {
         return policy.isEmpty ? [] : addingSafeQueue(target) + policy
     }
 
-    /// The settings with which a queue keeps dead letters until they are confirmed. Nil if a policy cannot do that, or if
-    /// the queue would then refuse the messages that it dead-letters when it is full.
+    /// The policy settings for at-least-once dead-lettering. Nil if a policy cannot enable it for this queue, or if the
+    /// queue now dead-letters its overflow, which the required `reject-publish` would stop.
     func atLeastOnce(for queue: AuditedQueue) -> [String: JSONValue]? {
         guard queue.kind == .quorum, !queue.dropsHead, queue.wantsAtLeastOnce || !queue.declares("dead-letter-strategy")
         else { return nil }

@@ -33,12 +33,12 @@ extension Auditor {
         guard let count = queue.info.members?.count ?? (survey.isLive ? nil : declared), count > 0 else { return nil }
         let members = queue.info.members ?? []
         let missing = members.filter { queue.info.online?.contains($0) == false }
-        let free = survey.nodes.filter { $0.running == true && !members.contains($0.name) }
+        let candidateNodes = survey.nodes.filter { $0.running == true && !members.contains($0.name) }
         let canGrow = queue.kind == .quorum && survey.broker.changesReplicas && missing.isEmpty
-        let wanted = max(0, Self.safeMembers - count)
+        let membersToAdd = max(0, Self.safeMembers - count)
         let growing =
-            canGrow && free.count >= wanted
-            ? free.prefix(wanted).map { FixStep.addMember(queue.id, node: $0.name) } : []
+            canGrow && candidateNodes.count >= membersToAdd
+            ? candidateNodes.prefix(membersToAdd).map { FixStep.addMember(queue.id, node: $0.name) } : []
         let grow =
             "Give it three members on three nodes (rabbitmq-\(queue.kind == .quorum ? "queues add_member" : "streams add_replica"))."
         if count == 1 {
@@ -49,6 +49,7 @@ extension Auditor {
                 remedy: grow, changes: growing)
         }
         let online = count - missing.count
+        // Report the queue only if one more failure would leave it without a majority.
         guard online - 1 <= count / 2 else { return nil }
         return finding(
             .majorityAtRisk, .warning, queue,
@@ -77,7 +78,8 @@ extension Auditor {
                 .mirroredQueue, .note, queue,
                 loss: "After an upgrade to RabbitMQ 4 the queue has no mirrors: one disk failure loses its messages.",
                 remedy: "Convert it to a quorum queue before the upgrade (warren messages convert)."))
-        // RabbitMQ 3, "Classic Queue Mirroring": unsynchronised mirrors. Warren has the safer default.
+        // By default RabbitMQ 3 promotes even an unsynchronised mirror ("Classic Queue Mirroring"), but Warren does
+        // not.
         let defaultPromotion = survey.broker.product == .warren ? "when-synced" : "always"
         let promotesAny = (queue.policy["ha-promote-on-failure"]?.stringValue ?? defaultPromotion) == "always"
         if promotesAny, queue.policy["ha-sync-mode"] != "automatic", nodes.count != 1 {

@@ -5,8 +5,8 @@ import WarrenTopology
 struct Auditor {
     let survey: BrokerSnapshot
     let policies: PolicyIndex
-    /// The policies that set a dead-letter exchange, stripped of any keys that could prevent them from applying to a
-    /// queue.
+    /// The policies that set a dead-letter exchange, reduced to their dead-letter keys so that no other key can stop
+    /// them from matching a queue. Used to find a policy that was meant for a queue but is not in effect.
     let deadLetterPolicies: PolicyIndex
     let routing: RoutingTable
     /// The queues that are audited.
@@ -34,7 +34,8 @@ struct Auditor {
                 }
                 return reduced
             }, on: survey.broker)
-        // A broker does not report that a pattern has reached the limit of matching. So every pattern is tried here.
+        // Match every object against the policies and discard the result, so that the index records any pattern that
+        // exceeds the matching limit in `leftOut`. The broker itself does not report such patterns.
         if survey.isLive {
             for queue in survey.queues { _ = policies.choice(for: queue) }
             for exchange in survey.exchanges { _ = policies.matching(exchange.id, .exchange) }
@@ -90,8 +91,8 @@ struct Auditor {
             changes: offered(changes()), queues: [queue.id])
     }
 
-    /// The steps of a fix. There are none for a file, and none if the broker would refuse one and leave the fix
-    /// incomplete.
+    /// Returns the steps of a fix if it can be offered. The result is empty when a file is audited, and when the broker
+    /// would refuse one of the steps, which would leave the fix incomplete.
     func offered(_ changes: @autoclosure () -> [FixStep]) -> [FixStep] {
         guard survey.isLive else { return [] }
         let changes = changes()
@@ -114,12 +115,13 @@ struct Auditor {
             let isEqual = existing.map { $0.type == "fanout" && $0.durable == true && $0.autoDelete != true }
             return canName(id.vhost, id.name) && !id.name.hasPrefix("amq.") && isEqual != false
         case .bind(let binding):
-            // The exchanges of plugins have rules of their own for a binding's key.
+            // Bind only to the standard exchange types, because plugin types have their own rules for binding keys.
             let type = routing.exchanges[ObjectID(vhost: binding.vhost, name: binding.source)]?.type ?? "fanout"
             return canName(binding.vhost, binding.source, binding.destination)
                 && ["direct", "fanout", "topic", "headers"].contains(type)
         case .setPolicy(let policy, _):
-            // Mirrors may come from an operator policy, but the broker checks each policy by itself.
+            // The broker refuses `ha-sync-mode` in a policy without `ha-mode`, even if an operator policy sets
+            // `ha-mode`.
             let hasSyncModeAlone = policy.definition["ha-sync-mode"] != nil && policy.definition["ha-mode"] == nil
             return canName(policy.vhost, policy.name) && !hasSyncModeAlone
         case .addMember(let id, _), .synchronise(let id): return canName(id.vhost, id.name)
@@ -127,7 +129,7 @@ struct Auditor {
         }
     }
 
-    /// The change that gives one queue more settings; none if the broker has no policies.
+    /// The step that adds policy settings to one queue; empty if the broker does not support policies.
     func setting(_ settings: [String: JSONValue], of queue: AuditedQueue) -> [FixStep] {
         guard survey.broker.hasPolicies else { return [] }
         return [policies.adding(settings, to: queue.id, among: "queues", whosePolicyIs: queue.info.policy)]
@@ -149,7 +151,8 @@ struct Auditor {
             arguments["x-delivery-limit"] = .integer(liftedDeliveryLimit)
         }
         let declaration = FixStep.declareQueue(id, arguments: arguments)
-        // Its name may match the very policy that causes the loss, so it first gets a harmless policy of its own.
+        // The new queue's name may match the very policy that causes the loss. So if any policy matches, first override
+        // it with a harmless policy for this queue alone.
         guard policies.matching(id, isQuorum ? .quorumQueue : .classicQueue) != nil else {
             return [declaration]
         }
@@ -164,11 +167,11 @@ struct Auditor {
             + [.bind(BindingInfo(vhost: exchange.vhost, source: exchange.name, destination: name, routingKey: key))]
     }
 
-    /// One exchange may lead to thousands of queues. The search ends at this many.
+    /// A route search stops after finding this many queues, because one exchange may lead to thousands.
     static let maxRouteQueues = 16
 
-    /// The first queues that a message with this key may reach, or any message if the key is nil. The result is nil if
-    /// they cannot be known, because the audit must not report a path as broken that may work.
+    /// Up to `maxRouteQueues` queues that a message with this key (or with any key, if nil) may reach. Returns nil if
+    /// the route cannot be determined, so that the audit does not report a path as broken when it may work.
     func queues(from exchange: ObjectID, key: String?) -> [String]? {
         let route = routing.route(from: exchange, keys: key.map { [Array($0.utf8)] }, limit: Self.maxRouteQueues)
         return route.isComplete ? route.queues.map(\.wrappedValue) : nil

@@ -24,23 +24,24 @@ package struct Release: Hashable, Comparable, Sendable, CustomStringConvertible 
     /// The release whose behaviour Warren's broker has.
     static let ofWarren = Release(3, 10)
 
-    /// What a release demands of the cluster that is upgraded to it.
+    /// The requirements that a cluster must meet before it is upgraded to a release.
     struct Demands {
         let release: Release
         /// The oldest release from which it can be reached in one step.
         let oldestSource: Release
-        /// The flags that it is the first to require.
+        /// The feature flags that are required from this release on.
         var flags: Set<String> = []
         /// The rules that it introduces.
         var rules: [UpgradeRule] = []
-        /// What it changes that the management API cannot show, as instructions.
+        /// Instructions for manual checks, for changes whose impact cannot be seen through the management API.
         var unseen: [String] = []
     }
 
-    /// The steps are those of https://www.rabbitmq.com/docs/upgrade#rabbitmq-version-upgradability. The flags are those
-    /// with `stability => required` in the source of 3.11.18, 3.12.14, 4.0.5 and 4.3.5, or listed as required in
-    /// https://www.rabbitmq.com/docs/feature-flags. ``Demands/unseen`` is from the release
-    /// notes, and each rule names its own source.
+    /// The requirements of each release, oldest first. The upgrade paths are from
+    /// https://www.rabbitmq.com/docs/upgrade#rabbitmq-version-upgradability. The flags are those with `stability =>
+    /// required` in the source of 3.11.18, 3.12.14, 4.0.5 and 4.3.5, or listed as required in
+    /// https://www.rabbitmq.com/docs/feature-flags. ``Demands/unseen`` is from the release notes, and each rule names
+    /// its own source.
     static let table = [
         Demands(
             release: Release(3, 11), oldestSource: Release(3, 10),

@@ -17,7 +17,7 @@ package struct UpgradeChecklist: Sendable {
         package var detail = ""
         /// The clients that must change.
         package var clients: [ClientIdentity] = []
-        /// Nil if Warren cannot fix it safely, or not yet.
+        /// The fix that Warren offers; nil if there is no safe one, or if something else must be done first.
         package var fix: Fix?
         /// Replaces the rule's remedy where that would be wrong for this object, or not safe yet.
         var ownRemedy: String?
@@ -36,7 +36,7 @@ package struct UpgradeChecklist: Sendable {
     package enum Fix: Hashable, Sendable {
         case enableFlag
         case convert
-        /// The policy without its mirroring keys. If it has no other key, it is cleared.
+        /// Replaces a policy with this copy, which lacks the mirroring keys. If no key is left, clears the policy.
         case replacePolicy(PolicyInfo)
         case changes([FixStep])
     }
@@ -45,15 +45,16 @@ package struct UpgradeChecklist: Sendable {
     package let source: String
     package let product: String
     package let from: Release
-    /// The releases on the way to the goal. The checklist is for the first. Empty if the broker runs the goal already.
+    /// The releases to upgrade through, ending with the goal. The checklist covers only the first of them. Empty if the
+    /// broker already runs the goal.
     package let steps: [Release]
     /// The items in the order in which to fix them.
     package var items: [Item] = []
     /// What could not be read, in sentences. With a gap the upgrade is never called safe.
     package let gaps: [String]
-    /// What the management API never shows, as instructions.
+    /// Instructions for checks that the user must make, because the management API does not show the answer.
     package private(set) var unseen: [String] = []
-    /// Whether the broker is a Warren, which is replaced and not upgraded.
+    /// Whether the broker is Warren's own, whose users migrate to RabbitMQ instead of upgrading in place.
     let isMove: Bool
     /// False for a definitions file.
     private let isLive: Bool
@@ -94,7 +95,7 @@ package struct UpgradeChecklist: Sendable {
     /// "RabbitMQ 3.13.7 → 4.2".
     package var title: String { steps.first.map { "\(product) → \(isMove ? "RabbitMQ " : "")\($0)" } ?? product }
 
-    /// How the checklist relates to the goal; nil if it leads there.
+    /// A note that explains the checklist's scope; nil for an ordinary upgrade that reaches the goal in one step.
     package var path: String? {
         if isMove {
             return

@@ -18,7 +18,8 @@ struct UpgradeFinder {
     /// The rules that the releases of this step introduce.
     private let rules: Set<UpgradeRule>
     private let requiredFlags: Set<String>
-    /// Whether a later step denies global QoS. RabbitMQ 4.2 no longer reports who uses it, so it is checked now.
+    /// Whether any release up to the goal denies global QoS. Its users are looked for even if that release is several
+    /// steps away, because RabbitMQ 4.2 no longer reports them.
     private let deniesGlobalQoS: Bool
 
     private var survey: BrokerSnapshot { snapshot.survey }
@@ -33,7 +34,7 @@ struct UpgradeFinder {
         }
     }
 
-    /// What this release does not report.
+    /// Instructions for manual checks of what the broker's current release does not report.
     var unseen: [String] {
         guard deniesGlobalQoS, !survey.channels.isEmpty, survey.channels.allSatisfy({ $0.globalPrefetchCount == nil })
         else { return [] }
@@ -103,11 +104,13 @@ struct UpgradeFinder {
         }
     }
 
-    /// The nodes of a RabbitMQ. Warren's are left out, because without a data directory it calls its nodes "ram" too.
+    /// The nodes, if the broker is RabbitMQ. Warren's nodes are left out, because they also report the type "ram" when
+    /// they have no data directory.
     private var nodes: [NodeInfo] { survey.broker.product == .rabbitMQ ? survey.nodes : [] }
 
-    /// An experimental flag is never offered, because a later release may be unable to upgrade from it. No flag is
-    /// offered while the nodes run different releases, because the broker does not mark every flag that is unsafe then.
+    /// The items for feature flags that are not enabled. Experimental flags are left out, because a later release may
+    /// be unable to upgrade from them. While the nodes run different releases, no fix is offered, because the broker
+    /// does not mark every flag that is unsafe to enable then.
     private var flags: [Item] {
         let isMixed = snapshot.versions.count > 1
         return snapshot.flags.compactMap { flag in
@@ -134,7 +137,8 @@ struct UpgradeFinder {
         return Set(clients.compactMap { $0 }).map { item(.globalQoS, $0) }
     }
 
-    /// On a single node a queue has no mirror to lose, and a temporary queue is not meant to last.
+    /// The mirrored queues that should be converted. Temporary queues are left out because they are not meant to last,
+    /// and so are all queues on a single node, where there is no mirror to lose.
     private var mirrored: [AuditedQueue] {
         auditor.nodes.count == 1
             ? []
@@ -148,7 +152,8 @@ struct UpgradeFinder {
             }.first
     }
 
-    /// The queues that have a temporary queue. One that is being converted right now needs no fix.
+    /// The items for queues whose conversion has not finished, as its remaining temporary queue shows. A conversion
+    /// that is still running needs no fix.
     private var unfinishedConversions: [Item] {
         survey.queues.filter { ConversionNames.isTemporary($0.id) }.map { temporary in
             let names = ConversionNames(temporary.id)
@@ -163,16 +168,17 @@ struct UpgradeFinder {
         }
     }
 
-    /// A policy's fix is offered only when every convertible queue that it mirrors has been converted, and when its
-    /// other keys cannot affect the temporary queue of a conversion.
+    /// The items for policies with `ha-mode`. Removing the mirroring keys is offered only once every convertible queue
+    /// that the policy mirrors has been converted, and only if its other keys cannot affect the temporary queue of a
+    /// conversion.
     private func mirroringPolicies(as rule: UpgradeRule) -> [Item] {
-        var waiting: [PolicyInfo: Int] = [:]
+        var unconvertedCounts: [PolicyInfo: Int] = [:]
         for queue in mirrored where obstacle(to: queue) == nil {
             for isOperator in [false, true] {
                 guard let policy = auditor.policies.matching(queue.id, .classicQueue, isOperator: isOperator) else {
                     continue
                 }
-                waiting[policy, default: 0] += 1
+                unconvertedCounts[policy, default: 0] += 1
             }
         }
         let converting = Dictionary(unfinishedConversions.map { ($0.id.vhost.exact, $0.id.name) }) { first, _ in first }
@@ -183,7 +189,7 @@ struct UpgradeFinder {
             var item = item(rule, policy)
             var stripped = policy
             stripped.definition = policy.definition.withoutMirroring
-            if let count = waiting[policy] {
+            if let count = unconvertedCounts[policy] {
                 item.detail = "it still mirrors \(count.counting("queue"))"
                 item.ownRemedy = "First convert its \(count.counting("mirrored queue"))."
             } else if let queue = converting[policy.vhost.exact] {
@@ -200,7 +206,7 @@ struct UpgradeFinder {
         }
     }
 
-    /// Why the rest of a policy will not apply to quorum queues, although it has lost its mirroring keys.
+    /// Why a policy will still not apply to quorum queues once its mirroring keys are removed; nil if it will.
     private func limitToClassicQueues(of policy: PolicyInfo) -> String? {
         let reasons =
             (policy.targets(.quorum) ? [] : ["apply-to \(policy.appliesTo)"])
@@ -224,7 +230,7 @@ struct UpgradeFinder {
             } else {
                 item.detail = "has no dead-letter exchange, so such messages will be dropped"
                 item.ownRemedy = auditor.deadLetterConflict(of: queue)
-                // The chain of dead-letter queues must end somewhere.
+                // Do not give a queue that is itself a dead-letter queue yet another dead-letter queue.
                 changes = sources[queue.id] == nil ? auditor.offered(auditor.addingDeadLetters(to: queue)) : []
             }
             item.fix = changes.isEmpty ? nil : .changes(changes)

@@ -10,7 +10,8 @@ package struct UpgradeSnapshot: Sendable {
     /// The versions that the nodes run, the oldest first. There are several during an upgrade.
     let versions: [String]
 
-    /// - Throws: ``EndpointError/notBegun(_:reason:)`` unless the broker is a Warren, or a RabbitMQ that reports its version.
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` unless the broker is a Warren, or a RabbitMQ that reports its
+    ///   version.
     package init(_ survey: BrokerSnapshot) throws(EndpointError) {
         let broker = survey.broker
         self.survey = survey
@@ -53,7 +54,7 @@ package struct UpgradeSnapshot: Sendable {
         return snapshot
     }
 
-    /// The releases that a checklist can be made for. The first is that of an upgrade under way, or else the newest one.
+    /// The releases that a checklist can be made for, newest first. If an upgrade is under way, its target comes first.
     package var goals: [Release] {
         let all = Array(Release.targets.filter { $0 > release }.reversed())
         let underWay = all.filter { $0 == versions.last.flatMap(Release.init) && survey.broker.product == .rabbitMQ }

@@ -21,8 +21,8 @@ package struct ActionLog: Sendable {
     /// - Throws: If the file cannot be written.
     package func append(_ record: ActionRecord) throws { try file.appendLines([record], called: "the action log") }
 
-    /// Returns the moves whose process was killed, and that were not reported yet. Each gets an end record in the log,
-    /// so that it is reported only once. Call this before this process moves anything.
+    /// Returns the moves whose process was killed and that have not been reported yet. Appends an end record for each,
+    /// so that it is reported only once. Call this before this process starts a move.
     package func claimInterruptedMoves() throws -> [ActionRecord] {
         let path = file.path(percentEncoded: false)
         guard FileManager.default.fileExists(atPath: path) else { return [] }
@@ -32,16 +32,17 @@ package struct ActionLog: Sendable {
         let size = try handle.seekToEnd()
         try handle.seek(toOffset: size - min(size, Self.readBytes))
         let text = try handle.readToEnd() ?? Data()
-        var open: [ActionRecord] = []
+        var unfinished: [ActionRecord] = []
         for line in text.split(separator: UInt8(ascii: "\n")) {
-            // The first line may be cut, and other versions write other fields.
+            // Skip lines that do not decode: the first may be truncated, and other versions of Warren write other
+            // fields.
             guard let record = try? JSONDecoder().decode(ActionRecord.self, from: line), record.isMove else { continue }
-            open.removeAll { $0.process == record.process }
-            if record.outcome == .requested { open.append(record) }
+            unfinished.removeAll { $0.process == record.process }
+            if record.outcome == .requested { unfinished.append(record) }
         }
-        // This process has begun no move yet, so a move with its id belongs to an earlier process. In a container the
-        // id is always the same.
-        let interrupted = open.filter { $0.process == getpid() || Self.hasEnded($0.process) }
+        // This process has not started a move yet, so a move with its process id belongs to an earlier process. That is
+        // common in a container, where the id is always the same.
+        let interrupted = unfinished.filter { $0.process == getpid() || Self.hasEnded($0.process) }
         for record in interrupted { try append(record.interrupted(at: Date())) }
         return interrupted
     }

@@ -4,7 +4,8 @@ package import WarrenManagementModel
 package import WarrenMessagesModel
 
 extension ActionRecord {
-    /// The sentence about a move that was killed. `shorten` can cut a long path, which would push the warning off a screen.
+    /// The warning about a move whose process was killed. `shorten` can abbreviate the destination, because a long path
+    /// would push the rest of the warning off the screen.
     package func interruption(shortening shorten: (String) -> String = { $0 }) -> String {
         let to = settings["to"].map { " to " + shorten("\($0)") } ?? ""
         return
@@ -67,7 +68,7 @@ extension ActionLog {
         return file.deletingLastPathComponent().appending(path: "copies/\(name)").path(percentEncoded: false)
     }
 
-    /// See ``RestoreFile/notes``.
+    /// The directory in which restores record their progress; see ``RestoreFile/notes``.
     package var restoreNotes: String {
         file.deletingLastPathComponent().appending(path: "restores").path(percentEncoded: false)
     }

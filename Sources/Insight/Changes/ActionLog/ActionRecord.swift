@@ -38,7 +38,8 @@ package struct ActionRecord: Codable, Hashable, Sendable {
     package var count: Int?
     /// Why it did not happen.
     package var error: String?
-    /// The messages that the broker may have dropped because of it, and where their copy is.
+    /// Descriptions of the messages that the broker may have dropped because of the change, and of where a copy of them
+    /// is.
     package var atRisk: [String]?
 
     /// The record of a change about to be sent.
@@ -62,8 +63,8 @@ package struct ActionRecord: Codable, Hashable, Sendable {
                 .time(includingFractionalSeconds: true))
     }
 
-    /// Whether messages may exist in two places if the process is killed: a move, a restore, or a save that removes
-    /// them.
+    /// Whether the change moves messages, and so may leave duplicates if the process is killed. This includes a
+    /// restore, and a save that removes the messages from their queue.
     var isMove: Bool { settings["keeps"] == .bool(false) }
 
     /// The end record of a change whose process was killed.

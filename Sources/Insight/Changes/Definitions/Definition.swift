@@ -1,8 +1,9 @@
 package import WarrenManagementModel
 
-/// One item of definitions, in a form that is equal on all brokers if the item means the same.
+/// One item of a broker's definitions, such as a queue or a user. It is normalised so that equivalent items from
+/// different brokers compare equal.
 package struct Definition: Hashable, Sendable {
-    /// The kinds, in the order of a list of differences.
+    /// The kinds of item, in the order in which differences are listed.
     package enum Kind: Int, Hashable, Sendable {
         case vhost, vhostSetting, user, userLimit, permission, topicPermission, globalParameter, parameter, policy,
             operatorPolicy, exchange, queue, binding
@@ -25,7 +26,8 @@ package struct Definition: Hashable, Sendable {
         package let kind: Kind
         /// Empty for an item of the whole broker.
         package let vhost: String
-        /// One name, or several: those of a user and an exchange, or all that makes a binding.
+        /// The names that identify the item. Most kinds have one, but a topic permission has a user and an exchange,
+        /// and a binding has its ends, key and arguments.
         package let names: [String]
 
         package init(_ kind: Kind, _ vhost: String?, _ names: String...) {
@@ -47,7 +49,7 @@ package struct Definition: Hashable, Sendable {
         }
     }
 
-    /// The item as it is sent.
+    /// The item in the form in which an import sends it to the broker.
     package enum Content: Hashable, Sendable {
         case setting(Setting)
         case parameter(ParameterInfo)
@@ -68,7 +70,7 @@ package struct Definition: Hashable, Sendable {
         self.content = content
     }
 
-    /// Its name for a person.
+    /// The item's name for display.
     package var title: String {
         switch content {
         case .binding(let binding):
@@ -80,19 +82,20 @@ package struct Definition: Hashable, Sendable {
         }
     }
 
-    /// The user that it is, or belongs to.
+    /// The name of the user, if the item is a user or one of a user's limits or permissions.
     package var user: String? {
         [.user, .userLimit, .permission, .topicPermission].contains(id.kind) ? id.names.first : nil
     }
 }
 
 extension BrokerDefinitions {
-    /// Global parameters that name one cluster or that it writes itself. An import would give two clusters one identity.
+    /// Global parameters that identify a cluster, or that the cluster sets itself. They are skipped, because importing
+    /// them would give two clusters the same identity.
     private static let ownParameters = [
         GlobalParameter.clusterName, "internal_cluster_id", "cluster_tags", "imported_definition_hash_value",
     ]
 
-    /// Whether they were exported from one vhost, whose items do not name it.
+    /// Whether the definitions were exported from a single vhost. The items of such an export name no vhost.
     var areOfOneVhost: Bool { vhostsOfItems.contains(nil) }
 
     /// The vhost of each queue, exchange, binding, policy and parameter.
@@ -117,7 +120,8 @@ extension BrokerDefinitions {
         }
     }
 
-    /// The items by their IDs. If two have the same ID, the last one wins. `vhost` replaces the vhost of the topology.
+    /// The items by their IDs. If two have the same ID, the last one wins. If `vhost` is given, all queues, exchanges,
+    /// bindings, policies and parameters are placed in it.
     package func items(in vhost: String? = nil) -> [Definition.ID: Definition] {
         var all = (vhosts ?? []).flatMap(Definition.of) + (users ?? []).flatMap { Definition.of(withAlgorithm($0)) }
         all += (permissions ?? []).map(Definition.of) + (topicPermissions ?? []).map(Definition.of)
@@ -134,7 +138,8 @@ extension BrokerDefinitions {
         return Dictionary(all.map { ($0.id, $0) }) { $1 }
     }
 
-    /// Before 3.6 RabbitMQ had only MD5, and did not name it (RabbitMQ, "Credentials and Passwords").
+    /// Marks a user's hash as MD5 if the export is from before RabbitMQ 3.6, which had only that algorithm and did not
+    /// name it (RabbitMQ, "Credentials and Passwords").
     private func withAlgorithm(_ user: UserInfo) -> UserInfo {
         let version = rabbitVersion?.split(separator: ".").compactMap { Int($0) } ?? []
         guard user.hashingAlgorithm == nil, version.count >= 2, version.lexicographicallyPrecedes([3, 6]) else {
@@ -152,7 +157,8 @@ extension Definition {
     static let tags = "tags"
     static let defaultQueueType = "default queue type"
 
-    /// Each setting is an item of its own, so that a file with only the vhost's name removes none.
+    /// The items for a vhost. Each setting is a separate item, so that importing a file that has only the vhost's name
+    /// does not erase its settings.
     fileprivate static func of(_ vhost: VhostMetadata) -> [Definition] {
         let settings: [(String, JSONValue?)] = [
             (description, vhost.description.isEmpty ? nil : .string(vhost.description)), (tags, words(vhost.tags)),
@@ -167,7 +173,8 @@ extension Definition {
             }
     }
 
-    /// The hash is not compared. It is salted, so the same password has a different hash on every broker.
+    /// The items for a user and the user's limits. The password hash is not compared, because it is salted and so
+    /// differs on every broker.
     fileprivate static func of(_ user: UserInfo) -> [Definition] {
         let hasPassword = user.password != nil || !user.passwordHash.isEmpty
         let fields = ["tags": words(user.tags), "login": hasPassword ? "with a password" : "without a password"]
@@ -195,13 +202,14 @@ extension Definition {
     }
 
     fileprivate static func of(_ parameter: GlobalParameter) -> Definition {
-        // The name of the field decides whether its value is hidden.
+        // Name the field "secret" if the value must be hidden, because `Difference` hides values by their field's name.
         let field = JSONValue.isSecret(parameter.name) ? "secret" : "value"
         return Definition(
             ID(.globalParameter, nil, parameter.name), [field: parameter.value], .setting(.globalParameter(parameter)))
     }
 
-    /// The limits of a vhost and operator policies are parameters in definitions.
+    /// The items for a parameter. Definitions also store vhost limits and operator policies as parameters, and these
+    /// become items of their own kinds.
     fileprivate static func of(_ parameter: ParameterInfo, in vhost: String?) -> [Definition] {
         var parameter = parameter
         parameter.vhost = vhost

@@ -2,7 +2,7 @@ import Foundation
 package import WarrenManagementModel
 
 extension DefinitionsComparison {
-    /// What an import does to the console's own login; nil if it leaves it alone.
+    /// A warning if the import changes the user that the console is logged in as; otherwise nil.
     package var loginWarning: String? {
         guard let login = broker.user?.name else { return nil }
         return differences.first { $0.isSent && $0.item.id == Definition.ID(.user, nil, login) }.map {
@@ -45,12 +45,13 @@ extension DefinitionsComparison {
 
     /// Sends the differences that an import can resolve, and nothing else. After an error, some may have been applied.
     ///
-    /// Users, vhosts and limits are set one by one, because in definitions the brokers treat them differently: RabbitMQ
-    /// erases the description of a vhost that has only a name, LavinMQ ignores descriptions and drops the permissions of
-    /// a user that it has already, and only RabbitMQ replaces all limits of a vhost.
+    /// Users, vhosts and limits are set with individual requests, because brokers differ in how they import them.
+    /// RabbitMQ erases a vhost's description if the import has only its name. LavinMQ ignores descriptions, and drops
+    /// the permissions of an existing user. Only RabbitMQ replaces all limits of a vhost.
     ///
     /// Items that can move or drop messages are sent last, in separate requests: policies, then shovels and federation.
-    /// In a single request, RabbitMQ would let a shovel declare a quorum queue of the same import as a classic one.
+    /// If everything were sent at once, a shovel on RabbitMQ could declare its queue as classic before the import has
+    /// declared it as a quorum queue.
     /// - Throws: The error of the first request that fails.
     package func send(to endpoint: any Inspecting) async throws(EndpointError) {
         let endpoint = try endpoint.configuring
@@ -69,7 +70,7 @@ extension DefinitionsComparison {
             case .setting(.topicPermission(let permission)): rest.topicPermissions.add(permission)
             case .setting(.globalParameter(let parameter)): rest.globalParameters.add(parameter)
             case .setting(.operatorPolicy(let policy)): operatorPolicies.append(policy)
-            // A limit must not refuse the queues of this import.
+            // Set limits last, so that they cannot make the broker refuse the queues of this import.
             case .setting(let setting): last.append(setting)
             case .parameter(let parameter): parameters.parameters.add(parameter)
             case .policy(let policy): policies[policy.priority ?? 0, default: BrokerDefinitions()].policies.add(policy)
@@ -79,13 +80,14 @@ extension DefinitionsComparison {
             }
         }
         try await endpoint.set(first)
-        // The highest priority first. Otherwise the limit of a lower policy would apply to a queue for a moment.
+        // Send policies in order of descending priority. Otherwise a limit in a lower-priority policy would briefly
+        // apply to queues that it is not meant for.
         for part in [rest] + policies.sorted(by: { $0.key > $1.key }).map(\.value) where part != BrokerDefinitions() {
             try await endpoint.add(part, vhost: nil)
         }
         try await endpoint.set(operatorPolicies.sorted { $0.priority > $1.priority }.map(Setting.operatorPolicy))
         if parameters.parameters != nil { try await endpoint.add(parameters, vhost: nil) }
-        // After a change of the login in use, the broker may refuse every request.
+        // Change the current user last, because the broker may refuse every request after that.
         try await endpoint.set(last.filter { $0.id.kind != .user } + last.filter { $0.id.kind == .user })
     }
 

@@ -9,15 +9,17 @@ package struct DefinitionsComparison: Hashable, Sendable {
         package let vhost: String?
         package let takesPasswords: Bool
 
-        /// Compares only one vhost if `vhost` names one. Hashes are salted, so users that exist on both sides keep
-        /// their passwords. With `takesPasswords`, a different hash counts as a difference.
+        /// Creates a request, which is limited to `vhost` if that is given. Password hashes are salted, so by default
+        /// they are not compared and existing users keep their passwords. With `takesPasswords`, a different hash
+        /// counts as a difference.
         package init(source: DefinitionsSource, vhost: String?, takesPasswords: Bool) {
             self.source = source
             self.vhost = vhost
             self.takesPasswords = takesPasswords
         }
 
-        /// The request that checks an import. The broker has salted a plain password, so its hash differs again.
+        /// The request that verifies the result of an import. It ignores passwords, because the broker salts an
+        /// imported plain-text password, so the hashes would still differ.
         package var afterImport: Request { Request(source: source, vhost: vhost, takesPasswords: false) }
 
         /// Reads the broker's definitions and compares them with the source.
@@ -35,7 +37,8 @@ package struct DefinitionsComparison: Hashable, Sendable {
     package private(set) var differences: [Difference] = []
     /// The number of items that are the same on both sides.
     private(set) var equalCount = 0
-    /// Users that both sides have with different hashes, which says nothing about their passwords.
+    /// The users whose password hashes differ between the two sides. Hashes are salted, so the passwords may be the
+    /// same.
     private var saltedUsers: [String] = []
     private let unexportedUsers: [String]
 
@@ -77,7 +80,8 @@ package struct DefinitionsComparison: Hashable, Sendable {
         differences.sort { ($0.verdict.label.rank, $0.item.id) < ($1.verdict.label.rank, $1.item.id) }
     }
 
-    /// Changes an item of the source to what the import would send, where that depends on the broker's state.
+    /// Adjusts the source's item `new` to what an import would really send, where that depends on the broker's state: a
+    /// user's password, or a queue's type. `sent` has the items that the import sends before this one.
     private mutating func adjust(
         _ old: inout Definition?, _ new: inout Definition?, _ sent: [Definition.ID: Definition]
     ) {
@@ -97,11 +101,12 @@ package struct DefinitionsComparison: Hashable, Sendable {
             }
         case (_, .queue(var queue)?):
             let setting = Definition.ID(.vhostSetting, queue.vhost, Definition.defaultQueueType)
-            let usual = (sent[setting] ?? present[setting])?.fields["value"]?.stringValue ?? "classic"
+            let defaultType = (sent[setting] ?? present[setting])?.fields["value"]?.stringValue ?? "classic"
             let isClassic = old?.fields["type"] == "classic" || !queue.durable || queue.autoDelete
-            let type = queue.queueType ?? (isClassic ? "classic" : usual)
-            // RabbitMQ 4 adds x-queue-type=classic by itself. On 3.10 that would fail a client that declares without it.
-            if type != "classic" || usual != "classic" {
+            let type = queue.queueType ?? (isClassic ? "classic" : defaultType)
+            // Omit x-queue-type=classic where classic is the default. RabbitMQ 4 adds that argument by itself, but on
+            // 3.10 it would make a client fail that declares the queue without it.
+            if type != "classic" || defaultType != "classic" {
                 queue.arguments["x-queue-type"] = .string(type)
             } else if queue.type != nil {
                 queue.arguments["x-queue-type"] = nil
@@ -138,7 +143,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
         }
     }
 
-    /// Why the broker cannot store an item, as the rest of a sentence; nil if it can.
+    /// Why the broker does not support an item, worded to follow the broker's name; nil if it does.
     private func lack(of item: Definition) -> String? {
         let name = item.id.names.first
         let value = item.fields["value"]?.stringValue ?? ""

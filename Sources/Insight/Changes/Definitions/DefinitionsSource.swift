@@ -60,7 +60,8 @@ package struct DefinitionsSource: Hashable, Sendable {
         throw failure
     }
 
-    /// LavinMQ names the vhost in the definitions of one vhost. Without it they can be imported under another name.
+    /// A copy whose items name no vhost, so that they can be imported into a different one. This is needed because
+    /// LavinMQ names the vhost even when it exports only one.
     private var withoutVhosts: DefinitionsSource {
         func clear<Item>(_ items: inout [Item]?, _ vhost: WritableKeyPath<Item, String?>) {
             for place in (items ?? []).indices { items?[place][keyPath: vhost] = nil }
@@ -75,11 +76,11 @@ package struct DefinitionsSource: Hashable, Sendable {
     }
 
     private mutating func complete(exchanges: [ExchangeInfo], namesVhosts: Bool) {
-        // RabbitMQ 4.3 and LavinMQ export no internal exchanges, but their bindings.
-        // Federation and LavinMQ's MQTT declare their own.
-        let own: [String?] = ["x-federation-upstream", "mqtt"]
+        // Add the internal exchanges, because RabbitMQ 4.3 and LavinMQ export their bindings but not the exchanges.
+        // Skip those that federation and LavinMQ's MQTT support declare by themselves.
+        let pluginTypes: [String?] = ["x-federation-upstream", "mqtt"]
         let exported = Set((definitions.exchanges ?? []).map { [$0.vhost?.exact, $0.name.exact] })
-        let missing = exchanges.filter { $0.internal == true && !own.contains($0.type) }.map { exchange in
+        let missing = exchanges.filter { $0.internal == true && !pluginTypes.contains($0.type) }.map { exchange in
             BrokerDefinitions.Declaration(
                 vhost: namesVhosts ? exchange.vhost : nil, name: exchange.name, type: exchange.type,
                 durable: exchange.durable == true, autoDelete: exchange.autoDelete == true, internal: true,
@@ -88,7 +89,8 @@ package struct DefinitionsSource: Hashable, Sendable {
         definitions.exchanges =
             ((definitions.exchanges ?? []) + missing.filter { !exported.contains([$0.vhost?.exact, $0.name.exact]) })
             .filter { !$0.isReserved }
-        // A queue that exists without a type is classic. In a file, no type means the default of the vhost.
+        // An existing queue without a type is classic. Say so explicitly, because in a file a missing type means the
+        // vhost's default type.
         definitions.queues = definitions.queues?.map { queue in
             var queue = queue
             if queue.queueType == nil { queue.type = "classic" }
@@ -178,7 +180,8 @@ package struct OtherBroker: Hashable, Sendable {
 
     /// The name of a context, or the URL of a management API.
     package var name: String
-    /// The login for a URL; nil for guest. The login of the first broker is never sent to the other one.
+    /// The user name to log in with if `name` is a URL; nil for guest. The credentials of the console's own broker are
+    /// never sent to the other broker.
     package var user: String?
     /// The password for a URL.
     package var password: String?
@@ -203,7 +206,7 @@ extension BrokerDefinitions.Declaration {
 }
 
 extension DecodingError {
-    /// What is wrong with a file and where. Foundation's own text may quote a password.
+    /// What is wrong with a file and where. Foundation's own message is not used, because it may quote a password.
     fileprivate var withoutValues: String {
         func place(_ context: Context) -> String {
             let path = context.codingPath.map { $0.intValue.map(String.init) ?? $0.stringValue }
@@ -220,7 +223,7 @@ extension DecodingError {
 }
 
 extension Inspecting {
-    /// The same endpoint as one whose settings can be read and changed.
+    /// This endpoint, cast to a type whose settings can be read and changed.
     /// - Throws: `EndpointError.notBegun` if it has no settings.
     package var configuring: any Inspecting & Configuring {
         get throws(EndpointError) {

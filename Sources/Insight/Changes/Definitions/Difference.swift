@@ -9,10 +9,10 @@ package struct Difference: Hashable, Sendable {
         case changed
         /// The item is new or different in the source, but an import cannot apply it, for this reason.
         case blocked(String)
-        /// Only the broker has it, and an import deletes nothing.
+        /// Only the broker has it. It is kept, because an import deletes nothing.
         case onlyHere
 
-        /// Its sign, its word and its place in a list.
+        /// The symbol and the word that show the verdict, and its rank when differences are sorted.
         package var label: (sign: String, word: String, rank: Int) {
             switch self {
             case .added: ("+", "add", 0)
@@ -23,7 +23,8 @@ package struct Difference: Hashable, Sendable {
         }
     }
 
-    /// A field with its values for people, without passwords; nil where a side does not have it.
+    /// A field with its value on each side, formatted for display with passwords hidden. A value is nil if that side
+    /// does not have the field.
     package struct Field: Hashable, Sendable, Encodable {
         package let name: String
         package let here: String?
@@ -31,7 +32,7 @@ package struct Difference: Hashable, Sendable {
     }
 
     package var verdict: Verdict
-    /// The item of the source; that of the broker if the source has none.
+    /// The source's version of the item, or the broker's version if the source does not have it.
     package let item: Definition
     /// Whether both sides have the item.
     package let isInBoth: Bool
@@ -105,7 +106,7 @@ package struct Difference: Hashable, Sendable {
 extension Difference: Encodable {
     private enum CodingKeys: CodingKey { case `import`, kind, vhost, name, fields }
 
-    /// Writes only what the screen shows: the item itself may hold a hash or a password.
+    /// Encodes only what the screen shows, because the item itself may contain a hash or a password.
     package func encode(to encoder: any Encoder) throws {
         var container = encoder.container(keyedBy: CodingKeys.self)
         try container.encode(verdict.label.word, forKey: .import)

@@ -1,8 +1,8 @@
 package import WarrenDiagnosis
 import WarrenManagementModel
 
-/// What the user has chosen on the screen, and the next console starts with. Everything is kept by name, so that
-/// another version of Warren skips what it does not know.
+/// The choices that the user has made in the console, which are restored at the next start. Everything is stored by
+/// name, so that another version of Warren can skip what it does not know.
 package struct Preferences: Hashable, Sendable, Codable {
     package struct Order: Hashable, Sendable, Codable {
         /// The identifier of the sort key. Files from before version 0.4 have its title instead.
@@ -16,8 +16,8 @@ package struct Preferences: Hashable, Sendable, Codable {
     }
 
     package var theme: String?
-    /// The identifiers of the chosen columns from the left, by the name of the panel. Files from before version 0.4
-    /// have their titles instead.
+    /// For each panel name, the identifiers of the chosen columns from left to right. Files from before version 0.4
+    /// have the columns' titles instead.
     package var columns: [String: [String]]
     /// The sort order, by the name of the panel.
     package var orders: [String: Order]
@@ -30,7 +30,8 @@ package struct Preferences: Hashable, Sendable, Codable {
         self.orders = orders
     }
 
-    /// Takes over only what differs between two other values, so that two consoles keep each other's choices.
+    /// Applies only the differences between `old` and `new`, so that two consoles that share the file do not overwrite
+    /// each other's choices.
     package mutating func apply(changesFrom old: Preferences, to new: Preferences) {
         if new.theme != old.theme { theme = new.theme }
         for (broker, muted) in new.mutes ?? [:] {

@@ -2,7 +2,8 @@ package import Foundation
 package import WarrenConfig
 import WarrenManagementModel
 
-/// Keeps the ``Preferences`` in `console.json`. The file is state: Warren never writes the user's configuration.
+/// Stores the ``Preferences`` in `console.json`. This is a separate state file, because Warren never writes to the
+/// user's configuration.
 package struct PreferencesFile: Sendable {
     package let file: URL
 
@@ -27,7 +28,7 @@ package struct PreferencesFile: Sendable {
     ///
     /// - Throws: If the file cannot be written.
     package func save(changesFrom old: Preferences, to new: Preferences) throws(FileError) {
-        // The console has reported a damaged file when it started.
+        // Overwrite a damaged file silently, because the console already reported it at startup.
         var saved = (try? load()) ?? old
         saved.apply(changesFrom: old, to: new)
         do {

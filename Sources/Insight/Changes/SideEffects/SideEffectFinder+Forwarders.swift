@@ -3,8 +3,8 @@ import WarrenTopology
 
 /// What changes do to shovels and federation links, as seen on RabbitMQ 4.3.6.
 extension SideEffectFinder {
-    /// Stops forwarders gracefully, whether or not they start again. One that is not connected holds no messages, and
-    /// cannot delete its backlog.
+    /// Records the effects of stopping these forwarders gracefully, whether or not they restart. A forwarder that is
+    /// not connected is skipped, because it holds no messages and cannot delete its backlog.
     mutating func stop(_ forwarders: [Forwarder]) throws(Part) {
         for forwarder in forwarders where forwarder.isConnected != false {
             guard forwarder.deletesBacklog == false else {
@@ -26,12 +26,13 @@ extension SideEffectFinder {
         return queues.count == 1 ? try topology.figures(of: queues[0].id)?.messages : nil
     }
 
-    /// Sets a parameter, or clears it if the value is null. The broker ignores a value that it already has.
+    /// Records the effects of setting a parameter, or of clearing it if the value is null. Setting the current value
+    /// again has no effect, because the broker ignores it.
     mutating func setParameter(_ id: ObjectID, of component: String, to value: JSONValue) throws(Part) {
         let parameter = ParameterInfo(vhost: id.vhost, component: component, name: id.name, value: value)
         if component == ParameterInfo.operatorPolicyComponent {
             if value == .null { return try apply(.clearPolicy(id, isOperator: true)) }
-            // The broker refuses a value of the wrong shape, and says why.
+            // A malformed value can be skipped here, because the broker will refuse it and say why.
             for setting in (try? parameter.settings(in: id.vhost)) ?? [] { try set(setting) }
         }
         let components = [Forwarders.shovelComponent, Forwarders.upstreamComponent, Forwarders.upstreamSetComponent]
@@ -70,8 +71,9 @@ extension SideEffectFinder {
         return try topology.forwarders().links(of: exchange.id, policy: policy)
     }
 
-    /// Any difference restarts the links of an exchange, even in a priority or in an operator policy that has only settings
-    /// for queues (findings/operator-policy-deletes-federation-backlog.sh).
+    /// Records the effects on federation links whose exchange gets a different policy. Any difference restarts the
+    /// links, even a new priority or an operator policy that has only queue settings
+    /// (findings/operator-policy-deletes-federation-backlog.sh).
     mutating func findLinksWithNewPolicy(in vhost: String, before: PolicyIndex, after: PolicyIndex) throws(Part) {
         for exchange in try topology.exchanges(in: vhost) where exchange.policy != nil {
             let differs = [false, true].contains {
@@ -95,7 +97,8 @@ extension SideEffectFinder {
                         ? .shovelRedeclares(queue: source.id.name) : .shovelStalls(target: source.title),
                     of: shovel.id.name)
             }
-            // Two ends with the same name are on different brokers.
+            // If the deleted object is the shovel's local source, a remote destination of the same name is on another
+            // broker, and is not affected.
             guard let target = deleted(shovel.destination), target.isLocal || source?.isLocal != true else { continue }
             warn(warning(for: shovel, without: target), of: shovel.id.name)
         }
@@ -129,7 +132,7 @@ extension SideEffectFinder {
         return forwarders
     }
 
-    /// The end, if an object with its name and vhost is deleted.
+    /// Returns `end` if the changes delete a queue or exchange with its name and vhost; otherwise nil.
     private func deleted(_ end: Forwarder.End?) -> Forwarder.End? {
         guard let end else { return nil }
         let deleted = end.isQueue ? edits.deletedQueues : edits.deletedExchanges

@@ -53,7 +53,8 @@ extension SideEffectFinder {
         }
     }
 
-    /// The broker adds the default type to a declaration without one, and then finds it different from the existing queue.
+    /// Warns about the classic queues that clients could no longer redeclare. The broker adds the new default type to a
+    /// declaration without a type, which then conflicts with the existing queue.
     private mutating func setDefaultQueueType(_ type: String, in vhost: String) throws(Part) {
         guard type != "classic", try topology.broker().product == .rabbitMQ,
             try topology.vhosts().contains(where: { $0.name.exact == vhost.exact && $0.defaultQueueType != type })

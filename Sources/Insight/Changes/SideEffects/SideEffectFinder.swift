@@ -3,18 +3,20 @@ import WarrenMessagesModel
 import WarrenTopology
 
 /// Works out the side effects of a change, by the rules that RabbitMQ and Warren share. It makes no requests. If it
-/// needs a part of the topology that has not been read, it throws that part.
+/// needs a part of the topology that has not been read, it throws that `Part` as an error, so that the caller can read
+/// it and try again.
 struct SideEffectFinder {
     typealias Part = TopologyExcerpt.Part
 
     /// Messages on their way to an exchange.
     private struct Batch {
         let exchange: ObjectID
-        /// Nil if the messages keep keys that are not known here.
+        /// The routing key; nil if the messages keep their original keys, which are not known here.
         let key: String?
         let count: Int
         var isExact = true
-        /// The queues that have dead-lettered on this path. A cycle ends at the first queue that is reached again.
+        /// The queues that have already dead-lettered these messages. They are not delivered to again, which ends a
+        /// cycle.
         var origins: Set<QueueID> = []
     }
 
@@ -24,13 +26,13 @@ struct SideEffectFinder {
     let topology: TopologyExcerpt
     var effects = SideEffects()
     var edits = TopologyEdits()
-    /// The moves and conversions among the changes. Their plans describe them further.
+    /// The moves and conversions among the changes. ``SideEffectReader`` adds their effects from their plans.
     private(set) var moves: [MoveOrder] = []
     private(set) var conversions: [TopologyExcerpt.Conversion] = []
     /// The closed connections and converted queues, which are evaluated together once all changes are known.
     var closed: [ConnectionInfo] = []
     private var converted: [QueueID] = []
-    /// The ready messages and the rules of the queues in which the change alters them.
+    /// The new ready counts and the new rules of the queues that the changes affect.
     private var ready: [QueueID: Int] = [:]
     private var newRules: [QueueID: QueueRules] = [:]
     private var batches: [Batch] = []
@@ -72,7 +74,8 @@ struct SideEffectFinder {
         case .deleteVhost(let name): try findForwarders(ofDeletedVhost: name)
         // Purged messages are not dead-lettered.
         case .purgeQueue: break
-        // These change no declaration that others use. What a fault does follows from the state of the nodes (`FaultImpact`).
+        // These change no declaration that others use. What a fault does follows from the state of the nodes
+        // (`FaultImpact`).
         case .rearrangeReplicas, .enableFeatureFlag, .injectFault, .testTraffic: break
         }
     }
@@ -151,7 +154,8 @@ struct SideEffectFinder {
     private mutating func unbind(_ binding: BindingInfo) throws(Part) {
         try remove([binding])
         effects.bindings.removeAll { $0 == binding }
-        // The ring has one entry for each destination, and the first unbind removes it.
+        // A consistent-hash exchange has one entry in its ring per destination, and the first unbind removes it even if
+        // other bindings to that destination remain.
         guard try topology.exchange(binding.sourceID)?.type == "x-consistent-hash" else { return }
         let others = try topology.bindings(.fromExchange(binding.sourceID)).filter { $0 != binding }
         if others.contains(where: { $0.destinationScope == binding.destinationScope }) {
@@ -208,7 +212,7 @@ struct SideEffectFinder {
     private mutating func warnOfDeliveries(to consumers: [ConsumerInfo], from id: QueueID) throws(Part) {
         guard let queue = try topology.settings(of: id), queue.type != .stream else { return }
         if consumers.contains(where: { $0.ackRequired == false }) { warn(.automaticAcks, of: id.name) }
-        // With the default limit, it is very unlikely that one more return drops a message.
+        // Warn only about limits below the default, because at the default one more requeue rarely drops a message.
         let behaviour = QueueBehaviour(queue, on: try topology.broker())
         guard let limit = behaviour.deliveryLimit?.limit, limit < QueueBehaviour.defaultDeliveryLimit,
             !behaviour.hasDeadLetterExchange
@@ -216,7 +220,8 @@ struct SideEffectFinder {
         if consumers.contains(where: { $0.ackRequired != false }) { warn(.returnAtDeliveryLimit, of: id.name) }
     }
 
-    /// An exclusive queue lives on the node of its owner, and only the owner can consume it.
+    /// Records an exclusive queue as deleted if its owner is one of the closed connections. Such a queue is on its
+    /// owner's node and only the owner can consume from it, so a consumer identifies the owner.
     private mutating func delete(
         exclusive queue: QueueInfo, consumedBy consumers: [ConsumerInfo], ifOwnerIsAmong connections: [ConnectionInfo]
     ) throws(Part) {
@@ -230,11 +235,12 @@ struct SideEffectFinder {
         }
     }
 
-    /// Ends some consumers of a queue.
+    /// Records what happens to an auto-delete or expiring queue if the cancelled consumers (`own`) are its last ones.
+    /// `listed` is the number of consumers that the broker lists for it.
     private mutating func cancel(_ own: [ConsumerInfo], of listed: Int, on queue: QueueInfo) throws(Part) {
         let expires = QueueRules(queue).expires
         guard queue.autoDelete == true || expires != nil, let figures = try topology.figures(of: queue.id),
-            // RabbitMQ lists a consumer for a while after its end.
+            // Use the lower count, because RabbitMQ keeps listing a consumer for a while after it is gone.
             own.count >= min(listed, figures.consumers ?? .max)
         else { return }
         if queue.autoDelete == true {
@@ -244,7 +250,8 @@ struct SideEffectFinder {
         }
     }
 
-    /// Unacknowledged messages do not count toward a length limit until they are back.
+    /// Records the overflow that requeueing these consumers' messages causes. Unacknowledged messages count toward a
+    /// length limit only once they are requeued.
     private mutating func requeue(heldBy consumers: [ConsumerInfo], in id: QueueID) throws(Part) {
         guard let rules = try rules(of: id), rules.limitsLength, !rules.refusesWhenFull,
             let queue = try topology.figures(of: id)
@@ -263,7 +270,7 @@ struct SideEffectFinder {
     // MARK: Policies
 
     private mutating func applyPolicies() throws(Part) {
-        // Each missing part starts the search anew, so all lists are requested before the first pattern is matched.
+        // Every missing part makes the finder start over, so request all lists before matching any pattern.
         for vhost in edits.vhostsWithNewPolicies { try topology.requireLists(of: vhost) }
         for vhost in edits.vhostsWithNewPolicies { try applyPolicies(in: vhost) }
     }
@@ -283,7 +290,7 @@ struct SideEffectFinder {
             warnIfReplaced(exchange.policy, by: after.matching(exchange.id, .exchange)?.name, on: exchange.id)
         }
         var limited: [(QueueID, QueueRules)] = []
-        // The plan of a conversion describes its queue.
+        // Skip queues that are being converted, because their conversion plans describe the effects.
         for queue in try topology.queues(in: vhost) where edits.newQueues[queue.id] == nil {
             let old = before.choice(for: queue)
             let new = after.choice(for: queue)
@@ -310,11 +317,12 @@ struct SideEffectFinder {
         }
         for (unknown, _) in before.leftOut + after.leftOut { warn(.unknownPattern, of: unknown.name) }
         for (id, rules) in limited {
+            // Adding no messages records only what the new limit pushes out.
             if let queue = try topology.figures(of: id) { try add(0, to: queue, rules, isExact: true) }
         }
     }
 
-    /// A policy that the user is changing needs no mention.
+    /// Warns that a different policy now applies to an object, unless the old policy is one that the user is changing.
     private mutating func warnIfReplaced(_ old: String?, by new: String?, on object: ObjectID) {
         guard let old, old != new,
             edits.policies[.init(id: ObjectID(vhost: object.vhost, name: old), isOperator: false)] == nil
@@ -340,7 +348,8 @@ struct SideEffectFinder {
         return try topology.settings(of: id).map { QueueRules($0) }
     }
 
-    /// Adds ready messages to a queue that drops its oldest ones, and sends those on as dead letters.
+    /// Adds ready messages to a queue that drops its oldest messages when full. Records the overflow, and queues it as
+    /// a batch of dead letters if the queue has a dead-letter exchange.
     private mutating func add(
         _ count: Int, to queue: QueueInfo, _ rules: QueueRules, isExact: Bool, after origins: Set<QueueID> = []
     ) throws(Part) {
@@ -389,7 +398,8 @@ struct SideEffectFinder {
                 try add(batch.count, to: queue, rules, isExact: isExact, after: batch.origins)
             }
         }
-        // The published message is the change itself, and the status message tells what became of it.
+        // A batch without origins is the user's own publish. That is not a side effect, and the status message reports
+        // its outcome.
         guard !batch.origins.isEmpty else { return }
         if refused > 0 { effects.refusedDeadLetters[id] = [effects.refusedDeadLetters[id] ?? 0, refused].saturatedSum }
         if refused < batch.count {
@@ -437,18 +447,18 @@ extension QueueInfo {
 }
 
 extension ConsumerInfo {
-    /// RabbitMQ lists a consumer before it knows its channel.
+    /// Whether the connection is not reported yet, because RabbitMQ lists a consumer before it knows its channel.
     fileprivate var hasUnknownConnection: Bool { channelDetails?.connectionName == nil }
 }
 
 extension QueueRules {
-    /// How many of some ready messages are above the limits. For the limit in bytes it is an estimate, by the mean size
-    /// of the messages in `queue`.
+    /// How many of `ready` messages exceed the length limits. For the byte limit this is an estimate, based on the mean
+    /// size of the messages in `queue`.
     fileprivate func excess(of ready: Int, in queue: QueueInfo) -> Int {
-        var room = maxLength ?? .max
+        var capacity = maxLength ?? .max
         if let maxBytes, let bytes = queue.messageBytesReady, let count = queue.messagesReady, count > 0, bytes > 0 {
-            room = min(room, maxBytes / max(1, bytes / count))
+            capacity = min(capacity, maxBytes / max(1, bytes / count))
         }
-        return max(0, max(0, ready) - room)
+        return max(0, max(0, ready) - capacity)
     }
 }

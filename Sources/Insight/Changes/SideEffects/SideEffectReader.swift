@@ -7,8 +7,8 @@ import WarrenTopology
 /// Reads what ``SideEffectFinder`` asks for, and adds the plans of moves and the audit's findings to its result.
 /// It keeps what it has read, so one reader can judge several alternatives at little cost.
 struct SideEffectReader {
-    /// The audit needs every queue and binding of a vhost. With more queues than this, it would delay each dialog by
-    /// seconds.
+    /// The audit is skipped in a vhost with more queues than this. It reads every queue and binding, which would delay
+    /// each dialog by seconds.
     private static let maxAuditedQueues = 2_000
     /// The policy keys with which a queue drops messages.
     private static let limits = ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit"]
@@ -32,12 +32,12 @@ struct SideEffectReader {
             }
         }
         effects.notChecked.formUnion(topology.unreadable)
-        // The plan of a conversion names the new delivery limit.
+        // Drop the delivery-limit findings, because the conversion's plan already mentions the new limit.
         if !finder.conversions.isEmpty { effects.expectedFindings.removeAll { $0.rule == .deliveryLimit } }
         return effects
     }
 
-    /// Reads the lists that the audit will need in two rounds, instead of one by one.
+    /// Prefetches the lists that the audit will need, in two rounds of concurrent requests instead of one by one.
     private mutating func readAhead(in vhost: String) async {
         guard (try? topology.queueCount(in: vhost)) == nil else { return }
         await topology.readAhead([.queueCount(vhost), .policies(vhost), .forwarders], at: endpoint)
@@ -58,7 +58,8 @@ struct SideEffectReader {
 
     // MARK: Plans
 
-    /// A sentence that all plans share is added once. The others begin with the name of their queue.
+    /// Adds the sentences of the conversion plans to `effects`. A sentence that all plans share is added once, and each
+    /// other one is prefixed with the name of its queue.
     private func addPlans(ofConversions conversions: [TopologyExcerpt.Conversion], to effects: inout SideEffects)
         throws(EndpointError)
     {
@@ -84,19 +85,19 @@ struct SideEffectReader {
     private func addPlans(ofMoves orders: [MoveOrder], after edits: TopologyEdits, to effects: inout SideEffects)
         async throws(EndpointError)
     {
-        // A plan for each of many queues would read the whole vhost each time.
+        // When several queues are only saved, skip their individual plans, each of which would read the whole vhost.
         if orders.count > 1, orders.allSatisfy({ !$0.publishes && $0.safetyCopies != nil }) {
             effects.planWarnings += try await OtherProtocol.warnings(saving: orders.map(\.from), at: endpoint)
             return
         }
         for order in orders {
             if case .file(let file) = order.source, edits.newQueues[order.from] != nil {
-                // Its queue does not exist yet.
+                // These same changes declare the queue to restore into, so there is no plan to read yet.
                 effects.planWarnings += RestoreNotes.warnings(about: file, order, on: endpoint.address)
                 continue
             }
-            // Fail early if the queue does not exist. A form asks while a name is being typed, and the plan reads the
-            // whole vhost.
+            // Fail early if the target queue does not exist. Forms call this while a name is being typed, and the plan
+            // would read the whole vhost each time.
             if case .queue(let name) = order.target {
                 _ = try await endpoint.listedQueue(QueueID(vhost: order.from.vhost, name: name), withStatistics: false)
             }
@@ -136,7 +137,8 @@ struct SideEffectReader {
         }
     }
 
-    /// A policy that is meant for a work queue often matches the name of its dead-letter queue too.
+    /// Warns about policies that would make a dead-letter queue drop messages, if that queue or its source is new. A
+    /// policy that is meant for a work queue often matches the name of its dead-letter queue too.
     private func findLimitedDeadLetters(
         in definitions: VhostDefinitions, of vhost: String, after edits: TopologyEdits, on broker: EndpointCapabilities,
         into effects: inout SideEffects
@@ -170,7 +172,7 @@ struct SideEffectReader {
 }
 
 extension Change {
-    /// The vhost in which it is certain to change a declaration. This only decides what is read ahead.
+    /// The vhost in which this change is certain to alter a declaration, if any. Used only to decide what to prefetch.
     fileprivate var auditedVhost: String? {
         switch self {
         case .declareQueue(let id, _), .deleteQueue(let id), .convertQueue(let id), .deleteExchange(let id),

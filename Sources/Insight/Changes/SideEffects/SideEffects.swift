@@ -4,18 +4,18 @@ import WarrenTopology
 
 /// Everything that a change does besides the change itself. Dialogs, forms and commands all show this value.
 ///
-/// ``SideEffectFinder`` works them out. `SideEffectPropertyTests` compares them with what real brokers do.
+/// ``SideEffectFinder`` computes the side effects. `SideEffectPropertyTests` compares them with what real brokers do.
 package struct SideEffects: Hashable, Sendable {
     /// Messages that a queue pushes out at its length limit.
     package struct Overflow: Hashable, Sendable {
         package var count = 0
         /// False if `count` is only the best estimate, for example because consumers may take messages meanwhile.
         package var isExact = true
-        /// Whether a queue gets them as dead letters.
+        /// Whether the messages are dead-lettered to another queue, rather than dropped.
         package var isDeadLettered = false
     }
 
-    /// A harm that shows later, or that cannot be counted. The order of the cases is the order of their sentences.
+    /// A harmful effect that occurs later, or that cannot be counted. Warnings are shown in the order of these cases.
     package enum Warning: Hashable, Comparable, Sendable {
         case automaticAcks, returnAtDeliveryLimit
         case shovelDrops(target: String)
@@ -59,39 +59,39 @@ package struct SideEffects: Hashable, Sendable {
     var backlogs: [Backlog] = []
     /// The shovels and links that keep their messages when they stop, and may send those in flight again.
     var mayResend: Set<String> = []
-    /// The warnings of the plans of moves and conversions, and what these do in any case, in whole sentences.
+    /// Sentences from the plans of moves and conversions: their warnings, and the details of what they will do.
     package var planWarnings: [String] = []
     package var planDetails: [String] = []
-    /// Whether a plain "yes" is not enough, because a plan gives up a protection of messages.
+    /// Whether a plain "yes" is not enough to confirm, because a plan gives up a safeguard against losing messages.
     package var needsOwnConfirmation = false
     /// The warnings and critical findings that the audit would add.
     var findings: [Finding] = []
-    /// Further warnings of the audit, which only follow from the settings that the user has chosen for a new queue.
+    /// The audit warnings that the user should expect, because they follow from the settings chosen for a new queue.
     var expectedFindings: [Finding] = []
     /// What could not be read, each with the reason.
     var notChecked: Set<String> = []
 
-    /// The messages that wait for a shovel or a link in a queue of its own.
+    /// The messages that wait in the queue that a shovel or a federation link has declared for itself.
     struct Backlog: Hashable, Sendable {
         let forwarder: Forwarder
         /// Nil if the queue cannot be read, as on another broker.
         let count: Int?
     }
 
-    /// Whether they are harmless enough that the user need not confirm them.
+    /// Whether the side effects are harmless enough that the user need not confirm them.
     package var isHarmless: Bool {
         let harmless = SideEffects(
             mayResend: mayResend, planDetails: planDetails, expectedFindings: expectedFindings, notChecked: notChecked)
         return self == harmless
     }
 
-    /// Whether they go beyond the removal of bindings and exchanges, so that a dialog should make them stand out.
+    /// Whether the side effects go beyond removing bindings and exchanges, so that a dialog should highlight them.
     package var endangersMessages: Bool { mayDestroyMessages || !warnings.isEmpty || !findings.isEmpty }
 
-    /// Whether they destroy messages that cannot be counted.
+    /// Whether the side effects destroy messages whose number is unknown.
     package var losesUncountedMessages: Bool { backlogs.contains { $0.count == nil } }
 
-    /// Whether they may destroy messages, now or after some time.
+    /// Whether the side effects may destroy messages, now or later.
     var mayDestroyMessages: Bool {
         if lostMessages > 0 || !backlogs.isEmpty || findings.contains(where: { $0.rule == .dropHead }) { return true }
         return warnings.keys.contains { warning in
@@ -113,8 +113,8 @@ package struct SideEffects: Hashable, Sendable {
 
     /// Predicts what some changes do together. It reads as much of the topology as they can reach, and changes nothing.
     ///
-    /// - Throws: If the broker does not answer, or if a move or a conversion is not possible. What the user may not read is
-    ///   named in the result instead.
+    /// - Throws: If the broker does not answer, or if a move or a conversion is not possible. What the user may not
+    ///   read is named in the result instead.
     package static func read(_ changes: [Change], at endpoint: any Inspecting) async throws(EndpointError)
         -> SideEffects
     {

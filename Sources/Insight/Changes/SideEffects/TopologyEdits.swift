@@ -22,7 +22,8 @@ struct TopologyEdits {
     /// The parameters of shovels and federation. A cleared parameter has the value null.
     var parameters: [ParameterInfo] = []
 
-    /// The vhosts in which messages may take other paths. A new exchange by itself changes none.
+    /// The vhosts in which the edits may change how messages are routed. A new exchange counts only if it has an
+    /// alternate exchange.
     var vhosts: [String] {
         let objects: [[ObjectID]] = [
             Array(newQueues.keys), newExchanges.values.filter { $0.alternateExchange != nil }.map(\.id),

@@ -5,10 +5,10 @@ import WarrenTopology
 
 /// The parts of a broker's topology that were read to find the ``SideEffects`` of a change.
 ///
-/// Asking about a part that has not been read throws that part. The reader thus requests only what the change can
-/// reach, and deleting one of 10,000 queues does not list them all.
+/// Asking about a part that has not been read throws that `Part` as an error. ``SideEffectReader`` therefore requests
+/// only what the change can affect, and deleting one of 10,000 queues does not list them all.
 struct TopologyExcerpt: Sendable {
-    /// What is missing for an answer. Lists are named by their vhost.
+    /// A part of the topology that must be read before a question can be answered. For a list, the string is its vhost.
     enum Part: Error, Hashable {
         case settings(QueueID)
         case figures(QueueID)
@@ -36,7 +36,7 @@ struct TopologyExcerpt: Sendable {
     /// How many owners of exclusive queues are requested. RabbitMQ's lists do not name them, so each costs a request.
     private static let maxOwnerReads = 40
 
-    /// Nil where the broker does not name the owner.
+    /// The connection that owns each exclusive queue; nil if the broker does not report it.
     private var owners: [QueueID: String?] = [:]
     /// Single queues without their statistics; nil for a queue that does not exist.
     private var listed: [QueueID: QueueInfo?] = [:]
@@ -49,7 +49,7 @@ struct TopologyExcerpt: Sendable {
     private var bindingsByScope: [BindingScope: [BindingInfo]] = [:]
     /// The vhosts of which every binding is in `bindingsByScope`.
     private var boundVhosts: Set<String> = []
-    /// Nil where the broker refuses the list.
+    /// The consumers of each vhost; nil if the broker refuses to list them.
     private var consumersByVhost: [String: [ConsumerInfo]?] = [:]
     private var policiesByVhost: [String: [PolicyInfo]] = [:]
     private var queueCounts: [String: Int] = [:]
@@ -80,7 +80,7 @@ struct TopologyExcerpt: Sendable {
 
     func connections() throws(Part) -> [ConnectionInfo] { try known(allConnections, else: .connections) }
 
-    /// Nil if it has ended.
+    /// The connection with this name; nil if it has closed.
     func connection(named name: String) throws(Part) -> ConnectionInfo? {
         try known(allConnections ?? connectionsByName[name], else: .connection(name)).first { $0.name == name }
     }
@@ -123,7 +123,7 @@ struct TopologyExcerpt: Sendable {
         return try policy(named: name, in: exchange.vhost)["alternate-exchange"]?.stringValue
     }
 
-    /// The definition of a policy; empty without a name.
+    /// The definition of the policy with this name; empty if `name` is nil.
     func policy(named name: String?, in vhost: String) throws(Part) -> [String: JSONValue] {
         guard let name else { return [:] }
         return try policies(in: vhost).first { !$0.isOperator && $0.name.exact == name.exact }?.definition ?? [:]
@@ -137,7 +137,8 @@ struct TopologyExcerpt: Sendable {
 
     /// A queue with its arguments and the settings of its policies; nil if it does not exist.
     ///
-    /// With its statistics a queue reports its former policy for seconds: findings/queue-reports-its-old-policy.sh.
+    /// This avoids the queue's statistics, which show the old policy for seconds after a change
+    /// (findings/queue-reports-its-old-policy.sh).
     func settings(of id: QueueID) throws(Part) -> QueueInfo? {
         guard let queue = queuesByVhost[id.vhost].map({ $0[id] }) ?? listed[id] else { throw .settings(id) }
         // The statistics are the only source for a user who may not read policies.
@@ -170,7 +171,7 @@ struct TopologyExcerpt: Sendable {
         return exchanges[id]
     }
 
-    /// The bindings at one end, without those of the default exchange.
+    /// The bindings in a scope, except for the implicit ones of the default exchange.
     func bindings(_ scope: BindingScope) throws(Part) -> [BindingInfo] {
         guard bindingsByScope[scope] != nil || boundVhosts.contains(scope.end.vhost) else { throw .bindings(scope) }
         return (bindingsByScope[scope] ?? []).filter { !$0.source.isEmpty }
@@ -198,7 +199,7 @@ struct TopologyExcerpt: Sendable {
         } catch {
             switch (error, part) {
             case (.notFound, .bindings(let scope)) where scope != .all(vhost: scope.end.vhost): throw error
-            // The same changes may create the vhost.
+            // Treat a missing vhost as empty, because these same changes may create it.
             case (.notFound, _): guard assumeEmpty(part) != nil else { throw error }
             case (.forbidden, _):
                 guard let name = assumeEmpty(part) else { throw error }
@@ -330,19 +331,19 @@ struct TopologyExcerpt: Sendable {
         }
     }
 
-    /// RabbitMQ's statistics are up to 10 s old, and a queue may have filled since. A list without statistics has the
-    /// current counts.
+    /// Updates the message counts in `measured` from a list without statistics. Such a list is current, whereas
+    /// RabbitMQ's statistics are up to 10 s old, and a queue may have filled since.
     private mutating func updateCounts(from present: [QueueInfo]) {
         for queue in present {
-            guard var known = measured[queue.id] ?? nil, let ready = queue.messagesReady else { continue }
-            // The messages keep their mean size.
-            if let bytes = known.messageBytesReady, let count = known.messagesReady, count > 0 {
-                known.messageBytesReady = (bytes / count) &* ready
+            guard var updated = measured[queue.id] ?? nil, let ready = queue.messagesReady else { continue }
+            // Scale the byte count, assuming that the mean message size is unchanged.
+            if let bytes = updated.messageBytesReady, let count = updated.messagesReady, count > 0 {
+                updated.messageBytesReady = (bytes / count) &* ready
             }
-            known.messages = queue.messages
-            known.messagesReady = ready
-            known.messagesUnacknowledged = queue.messagesUnacknowledged
-            measured[queue.id] = known
+            updated.messages = queue.messages
+            updated.messagesReady = ready
+            updated.messagesUnacknowledged = queue.messagesUnacknowledged
+            measured[queue.id] = updated
         }
     }
 

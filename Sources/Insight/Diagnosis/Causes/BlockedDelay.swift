@@ -1,8 +1,8 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// Nothing leaves a delay queue whose messages have their own expirations. Only the message at the head of a queue expires, so
-/// one with a long expiration holds back all behind it (RabbitMQ, "Time-to-Live and Expiration": caveats).
+/// A delay queue with per-message TTLs has stopped releasing messages. Only the message at the head of a queue can
+/// expire, so one with a long TTL holds back all those behind it (RabbitMQ, "Time-to-Live and Expiration": caveats).
 struct BlockedDelay: ProblemRule {
     static let kind = Problem.Kind.blockedDelay
     static let layer = Layer.cause

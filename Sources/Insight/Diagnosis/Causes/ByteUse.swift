@@ -1,15 +1,16 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// What probably holds the bytes of a node that is short of memory or disk space, and what frees them.
+/// An estimate of what is using the memory or disk space of a node that is running short, and of how to free it.
 ///
-/// No figure gives the disk use of a queue or the memory of a connection. So the sizes are estimated from figures that the lists
-/// have anyway, and the largest holder is named if it accounts for a good part of the growth.
+/// The broker reports neither the disk use of a queue nor the memory of a connection. So sizes are estimated from
+/// figures that are polled anyway, and the largest holder is named if it accounts for enough of the "bytes to be
+/// explained". Those are the growth in use, but at least `minBytes` and, for memory, `minMemoryShare` of the total.
 struct ByteUse: Sendable {
     enum Resource: Sendable { case memory, disk }
 
     enum Holder: Sendable {
-        /// A purge is worth its loss only if the largest queue alone holds enough.
+        /// The node's queues together. `isWorthPurging` is whether the largest alone holds enough to justify a purge.
         case queues(largest: QueueID, messages: Int, isWorthPurging: Bool)
         case transaction(Client, messages: Int)
         /// A consumer with automatic acks, whose deliveries wait in the node until it reads them.
@@ -20,7 +21,8 @@ struct ByteUse: Sendable {
 
     private typealias Candidate = (holder: Holder, bytes: Double)
 
-    /// A holder is named if it has this share of the bytes to be explained. The estimates are rough.
+    /// A holder is named if it has at least this share of the bytes to be explained. The share is low because the
+    /// estimates are rough.
     private static let minShare = 1.0 / 3
     /// Even if no growth was seen, at least this many bytes are to be explained.
     private static let minBytes = 60_000_000.0
@@ -32,10 +34,10 @@ struct ByteUse: Sendable {
     private static let logMargin = 3.0
 
     let resource: Resource
-    /// Nil if it is not known.
+    /// What holds the bytes; nil if that is not known.
     let holder: Holder?
     let heldBytes: Double
-    /// What all queues hold, if that is known to be too little to matter.
+    /// The bytes in all queues together, if they are known to be too few for a purge to help; otherwise nil.
     let queueBytes: Double?
     let hasQuorumQueues: Bool
     private let raising: Remedy
@@ -45,20 +47,20 @@ struct ByteUse: Sendable {
         let record = facts.observed.resources[node]
         let memory = resource == .memory ? Double(record?.latest.memory?.level ?? 0) : 0
         let bytesToExplain = max(Double(grown), Self.minBytes, Self.minMemoryShare * memory)
-        let least = Self.minShare * bytesToExplain
+        let threshold = Self.minShare * bytesToExplain
 
         let all = facts.queues(on: node)
-        let queues = Self.queues(all.filter { $0.record.type != .stream }, resource, worthPurgingFrom: least)
+        let queues = Self.queues(all.filter { $0.record.type != .stream }, resource, worthPurgingFrom: threshold)
         let inQueues = queues?.bytes ?? 0
         let log = record?.writeAheadLog.map { (holder: Holder.writeAheadLog($0), bytes: Double($0.size)) }
         let isMostlyInLog = log?.bytes ?? 0 >= Self.logMargin * inQueues
-        let stored = isMostlyInLog || inQueues < least ? nil : queues
+        let stored = isMostlyInLog || inQueues < threshold ? nil : queues
         let sizes = facts.meanMessageSizes
         let others =
             resource == .memory
             ? Self.transactions(on: node, facts) + Self.slowReaders(on: node, sizes, facts) : Self.streams(all, sizes)
-        let largest = (others + [stored].compactMap { $0 }).filter { $0.bytes >= least }.max { $0.bytes < $1.bytes }
-        let found = facts.findsCauses ? largest ?? log.flatMap { $0.bytes >= least ? $0 : nil } : nil
+        let largest = (others + [stored].compactMap { $0 }).filter { $0.bytes >= threshold }.max { $0.bytes < $1.bytes }
+        let found = facts.findsCauses ? largest ?? log.flatMap { $0.bytes >= threshold ? $0 : nil } : nil
 
         self.resource = resource
         holder = found?.holder
@@ -80,8 +82,8 @@ struct ByteUse: Sendable {
             let bodies = Double(queue.record.info?.messageBytes.asCount ?? 0)
             let own = Double(queue.record.info?.memory.asCount ?? 0)
             guard resource == .memory, queue.latest.total > 0 else { return bodies }
-            // A quorum queue also keeps message bodies in memory, but its own figure omits them. A classic queue pages
-            // them out.
+            // A quorum queue keeps message bodies in memory, but its reported memory omits them. A classic queue pages
+            // its bodies out to disk.
             return queue.record.type == .quorum ? max(own, bodies) : own
         }
         guard let largest = queues.max(by: { bytes($0) < bytes($1) }) else { return nil }
@@ -96,10 +98,11 @@ struct ByteUse: Sendable {
                 let client = facts.client(of: channel.info),
                 let received = facts.observed.connections[client.connection]?.info.received?.value
             else { return nil }
-            let open = channel.info.messagesUncommitted.asCount
-            // RabbitMQ counts a publish when it is committed.
-            let share = Double(open) / Double(max(1, open + (channel.history.last?.published ?? 0)))
-            return (.transaction(client, messages: open), share * Double(received))
+            let uncommitted = channel.info.messagesUncommitted.asCount
+            // Estimate the uncommitted share of the connection's received bytes. The channel's publish count excludes
+            // those messages, because RabbitMQ counts a publish only when it is committed.
+            let share = Double(uncommitted) / Double(max(1, uncommitted + (channel.history.last?.published ?? 0)))
+            return (.transaction(client, messages: uncommitted), share * Double(received))
         }
     }
 
@@ -135,7 +138,7 @@ struct ByteUse: Sendable {
         }
     }
 
-    /// The objects that take part, besides the ``clients``.
+    /// The broker objects that are involved, besides the ``clients``.
     var objects: [BrokerObject] {
         switch holder {
         case .queues(let id, _, _)?, .stream(let id)?, .slowReader(_, let id)?: [.queue(id)]
@@ -250,7 +253,7 @@ struct ByteUse: Sendable {
 }
 
 extension Facts {
-    /// The queues and streams that were read in full, and of which a node has a copy.
+    /// The queues and streams that have a replica on the node, and whose details have been read.
     func queues(on node: String) -> [QueueFacts] {
         let ids = observed.queues.records.filter { _, record in
             guard let info = record.info else { return false }
@@ -266,7 +269,7 @@ extension Facts {
             guard let vhost = connection.vhost else { continue }
             received[vhost.exact, default: 0] += Double((connection.received?.value).asCount)
         }
-        // No channel counts what arrives over the stream protocol.
+        // Channels do not count messages that arrive over the stream protocol, so also count the messages in streams.
         var streamed: [ExactName: Double] = [:]
         for (id, record) in observed.queues.records where record.type == .stream {
             streamed[id.vhost.exact, default: 0] += Double(record.latest?.total ?? 0)

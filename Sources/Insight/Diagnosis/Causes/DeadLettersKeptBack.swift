@@ -9,7 +9,7 @@ struct DeadLettersKeptBack: ProblemRule {
 
     let count: Int
     let exchange: String
-    /// The targets that are full, and refuse them.
+    /// The target queues that are full, and so refuse the dead letters.
     let fullQueues: [String]
 
     static func find(in facts: Facts) -> [Detection] {

@@ -40,7 +40,8 @@ struct DeadLettersLost: ProblemRule {
     }
 
     var remedies: [Remedy] {
-        // A dead-letter exchange would also get the originals of the messages that are retried, which would then run twice.
+        // With a task framework, do not suggest a dead-letter exchange. It would also receive the original of each
+        // message that the framework retries, so that task would run twice.
         let keep = rejected.framework.map { Remedy("Give \($0) a queue for failed messages (a failure transport).") }
         return [keep ?? rejected.fate.remedy, Remedy("Check the consumer's log for the cause.")].compactMap { $0 }
     }

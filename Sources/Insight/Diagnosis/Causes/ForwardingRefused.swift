@@ -40,12 +40,13 @@ struct ForwardingRefused: ProblemRule {
         let facts = queue.facts
         guard facts.targets(of: forwarder)?.contains(queue.id) == true else { return false }
         guard let source = facts.source(of: forwarder) else { return queue.unreadRate != nil }
-        // No counter includes the messages of a local shovel.
+        // No counter includes the messages of a local shovel, so take a backlog in its source as the sign instead.
         if forwarder.destinationProtocol == "local" { return source.latest.total > 0 }
         return source.history.map(\.redelivered).change(over: facts.patience) > 0
     }
 
-    /// Since RabbitMQ 4.3, a message that a forwarder puts back does not count as a failed delivery.
+    /// The delivery limit at which the source drops a requeued message; nil if it does not. Since RabbitMQ 4.3, a
+    /// requeue by a forwarder does not count as a failed delivery.
     private static func droppingLimit(of source: QueueFacts) -> Int? {
         let broker = source.facts.observed.capabilities
         guard !broker.isAtLeast(4, 3), source.deadLetterFate.isLost else { return nil }

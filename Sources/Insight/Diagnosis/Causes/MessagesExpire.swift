@@ -7,9 +7,9 @@ struct MessagesExpire: ProblemRule {
     static let layer = Layer.cause
     static let explains: Set<Problem.Kind> = [.deadLettersArriving, .messagesDisappear]
 
-    /// Nil if none has expired yet.
+    /// The rate at which messages expire; nil if none has expired yet.
     let perSecond: Double?
-    /// Nil if only the messages can have an expiration.
+    /// The queue's message TTL; nil if it has none, so that only per-message TTLs apply.
     let ttlSeconds: Seconds?
     let fate: DeadLetterFate
     let inPerSecond: Double

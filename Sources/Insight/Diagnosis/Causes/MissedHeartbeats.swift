@@ -1,8 +1,9 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// A job takes longer than the heartbeat allows. A client that does not send heartbeats while it works loses its connection
-/// (RabbitMQ, "Detecting Dead TCP Connections with Heartbeats"), so its ack never arrives and the job starts again.
+/// A job takes longer than the heartbeat allows. A client that does not send heartbeats while it works loses its
+/// connection (RabbitMQ, "Detecting Dead TCP Connections with Heartbeats"), so its ack never arrives and the job starts
+/// again.
 struct MissedHeartbeats: ProblemRule {
     static let kind = Problem.Kind.missedHeartbeats
     static let layer = Layer.cause
@@ -10,7 +11,7 @@ struct MissedHeartbeats: ProblemRule {
 
     /// The broker closes a connection once it has missed this many heartbeats.
     private static let toleratedHeartbeats = 2.0
-    /// The broker checks once per heartbeat, so a silent connection never lasts longer than this many.
+    /// The broker checks once per heartbeat interval, so a silent connection lasts at most this many intervals.
     private static let maxSilentHeartbeats = 3.0
 
     let heartbeat: Seconds
@@ -21,7 +22,7 @@ struct MissedHeartbeats: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let cause = Self(queue) else { return nil }
-            // Its user's short-lived connections are an effect.
+            // Include the consumer's user, because that user's short-lived connections are a symptom of this problem.
             let users = queue.record.lastConnection?.user.map { [BrokerObject(.user, $0)] } ?? []
             return cause.detection(
                 .warning, queue.object, with: users, lasted: cause.seconds, chart: (.ready, queue.ready))
@@ -46,8 +47,9 @@ struct MissedHeartbeats: ProblemRule {
         let longestHold = heldRows.map { $0.until - $0.time }.max() ?? 0
         let isLongEnough =
             standstill.seconds / Double(reconnections) >= limit && longestHold + queue.facts.comparableTime >= limit
-        // A client that has held a message for longer must have sent its heartbeats, so it disconnects for another
-        // reason.
+        // If a client has held a message for longer than a silent connection can last, it must have sent heartbeats, so
+        // it disconnects for another reason.
+        // Each row is one attempt: a time with unacked messages and an unchanged redelivery count (-1 marks idle time).
         let attemptRows = history.map { $0.unacked > 0 ? $0.redelivered : -1 }.rows.filter {
             $0.value >= 0 && $0.until > history.end - standstill.seconds
         }
@@ -57,7 +59,8 @@ struct MissedHeartbeats: ProblemRule {
         }
         let hasReconnected = !queue.hasConsumers || queue.consumedFor < standstill.seconds
         let begins = isLongEnough && hasReconnected
-        // The lists of consumers and connections often miss connections that last only seconds.
+        // Keep a problem open that is already reported, because the broker's lists often miss connections that last
+        // only seconds.
         guard begins || queue.facts.isOpen(Self.kind, queue.object) else { return nil }
         self.heartbeat = Seconds(heartbeat)
         attempts = reconnections + 1

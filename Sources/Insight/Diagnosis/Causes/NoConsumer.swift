@@ -16,9 +16,9 @@ struct NoConsumer: ProblemRule {
     let wasConsumed: Bool
     /// Whether it dead-letters and has no TTL, as a delay queue for messages with their own expiration does.
     let mayBeDelayQueue: Bool
-    /// Why it no longer dead-letters, if it never had a consumer and so was probably a delay queue.
+    /// Why the queue no longer dead-letters. Set only if it never had a consumer, and so was probably a delay queue.
     let displacement: DeadLetterFate?
-    /// The consumers that are connected, of which none is active.
+    /// The number of consumers, all of which are inactive; 0 if the queue has no consumers.
     let inactiveConsumers: Int
     /// Whether it gets the results of tasks, which only the caller would read.
     let holdsResults: Bool
@@ -28,10 +28,12 @@ struct NoConsumer: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let standstill = queue.waiting?.standstill else { return nil }
-            // Consumers that come and go, and finish nothing, have another problem.
+            // Require a time without consumers and without deliveries. Consumers that keep reconnecting and finish
+            // nothing are a different problem.
             let unattended = min(queue.withoutConsumersFor, queue.delivered.unchangedFor)
             let isGone = unattended >= facts.scaled(Standstill.minTime) || facts.isOpen(kind, queue.object)
-            // A client that holds a message without a consumer has polled for it, and is still there.
+            // Unacked messages without a consumer mean that a client has fetched them with `basic.get` and is still
+            // there.
             let isDeserted = isGone && queue.latest.unacked == 0
             guard queue.hasConsumers ? queue.hasOnlyInactiveConsumers : isDeserted else { return nil }
             let alone = queue.hasConsumers ? standstill.seconds : min(standstill.seconds, queue.withoutConsumersFor)
@@ -118,7 +120,8 @@ extension QueueFacts {
         return listed.allSatisfy { $0.active == false }
     }
 
-    /// Celery's `rpc://` backend makes a queue for each caller, which has a UUID as its name and expires.
+    /// Whether the queue holds Celery task results. The `rpc://` backend creates an expiring queue for each caller,
+    /// with a UUID as its name.
     fileprivate var holdsResults: Bool {
         guard rules.expires != nil, let pattern = NamePattern(id.name), pattern.isRandom, pattern.text == "*" else {
             return false

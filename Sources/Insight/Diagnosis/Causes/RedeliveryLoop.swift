@@ -10,10 +10,10 @@ struct RedeliveryLoop: ProblemRule {
         .workRepeats, .stuckConsumer, .noConsumer, .deadLettersLost, .connectionChurn,
     ])
 
-    /// Below this many redeliveries per second, each attempt lasts long enough for a timeout to be what ends it.
+    /// Below this many redeliveries per second, each attempt lasts so long that a timeout may be what ends it.
     private static let slowRate = 0.1
 
-    /// False if they may also be many messages that each fail once.
+    /// Whether this is certainly a loop. If false, the redeliveries may also be of many messages that each fail once.
     let isCertain: Bool
     let redeliveriesPerSecond: Double
     let acksPerSecond: Double

@@ -1,7 +1,7 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// Consumers work, but more slowly than messages arrive, and for longer than any burst before.
+/// Consumers process messages more slowly than they arrive, and this has lasted longer than any earlier burst.
 struct SlowConsumers: ProblemRule {
     static let kind = Problem.Kind.slowConsumers
     static let layer = Layer.cause
@@ -16,13 +16,14 @@ struct SlowConsumers: ProblemRule {
     /// The time over which the other rates are averaged.
     let period: Seconds
     let growthPerSecond: Double
-    /// Nil if deliveries are not counted.
+    /// The rate at which consumers take messages; nil if the broker does not count deliveries.
     let outPerSecond: Double?
     let consumers: Int
-    /// The messages that get no turn, because some of a higher priority are always ready; nil if there are none.
+    /// The number of messages that are never delivered because higher-priority ones are always ready; nil if none.
     let starved: Int?
     let forecast: Forecast?
-    /// The messages that a full queue loses instead of growing; nil if it is not full, or if no counter shows them.
+    /// The rate at which the full queue loses messages instead of growing; nil if it is not full, or if no counter
+    /// shows the loss.
     var overflowPerSecond: Double?
 
     static func find(in facts: Facts) -> [Detection] {

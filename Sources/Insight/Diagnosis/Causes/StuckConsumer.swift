@@ -13,15 +13,15 @@ struct StuckConsumer: ProblemRule {
     /// The evidence describes at most this many consumers.
     private static let maxListedHolders = 6
 
-    /// The longest stall first.
+    /// The stalled consumers, starting with the one that has been stalled the longest.
     let holders: [Holder]
     let consumers: Int
     let ready: Int
     let acksPerSecond: Double
     let usualSeconds: Seconds
-    /// Whether it may be one long job, which would start again if the connection were closed.
+    /// Whether the stall may be one long job, which would start again if the connection were closed.
     let mayBeLongJob: Bool
-    /// When the consumer timeout takes the messages back.
+    /// The time left until the consumer timeout requeues the held messages.
     let secondsToTimeout: Seconds?
     let forecast: Forecast?
 

@@ -14,7 +14,7 @@ struct UnackedGrowth: ProblemRule {
     let unacked: Int
     let deliveriesPerSecond: Double
     let acksPerSecond: Double
-    /// How many more they may hold; nil without a limit.
+    /// How many more messages the consumers may hold before their prefetch is full; nil if one has no prefetch limit.
     let room: Int?
 
     static func find(in facts: Facts) -> [Detection] {

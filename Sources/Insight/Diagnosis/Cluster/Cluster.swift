@@ -10,8 +10,8 @@ package struct ClusterNode: Hashable, Sendable, Codable {
     package var since: Double?
     /// The earliest time at which the state may have begun; nil if the node was already in it when first seen.
     package var notBefore: Double?
-    /// The only node that reports this state, which may therefore be just a cut link between the two. Empty for an
-    /// unknown node behind a load balancer, and nil if there is other evidence.
+    /// The only node that reports this state, in which case the link between the two nodes may merely be cut. Empty if
+    /// the reporter is an unknown node behind a load balancer, and nil if there is other evidence.
     package var seenFrom: String?
     /// How the state is known, as the end of a sentence about the node; empty if there is nothing to explain.
     package var evidence = ""
@@ -32,7 +32,7 @@ package struct ClusterNode: Hashable, Sendable, Codable {
 package struct Cluster: Hashable, Sendable, Codable {
     /// What one node has reported directly.
     package struct Contact: Hashable, Sendable, Codable {
-        /// Nil if the console has no address of the node.
+        /// The result of the last heartbeat; nil if the console has no address for the node.
         package var heartbeat: Heartbeat?
         /// How long the last heartbeat took, milliseconds.
         package var replyTime = 0.0
@@ -44,11 +44,12 @@ package struct Cluster: Hashable, Sendable, Codable {
     package var nodes: [ClusterNode] = []
     /// The links that are cut. For a remote cluster, only links between running nodes are included.
     package var cutLinks: [FaultState.Link] = []
-    /// The pairs of serving nodes that no recent response shows to reach each other.
+    /// The pairs of serving nodes for which no recent response proves that they can reach each other.
     package var unconfirmedLinks: [[String]] = []
-    /// The serving nodes that are not known to still have their data. Peers list a node that was wiped as running.
+    /// The serving nodes for which there is no recent proof that they still have their data. Being listed as running is
+    /// no proof, because peers also list a wiped node that way.
     package var unconfirmedNodes: [String] = []
-    /// By the name of the node.
+    /// What each node has reported directly, by node name.
     package var contacts: [String: Contact] = [:]
     /// Whether each node is polled individually, in addition to the list of nodes.
     package var isAsked = false
@@ -57,7 +58,8 @@ package struct Cluster: Hashable, Sendable, Codable {
     /// Whether the nodes are waiting for one that does not respond. RabbitMQ then stalls every list that includes
     /// statistics.
     package var hasHangingLists = false
-    /// Whether nodes that contradict each other answer at one address, so that no list can be trusted.
+    /// Whether one address, such as a load balancer's, leads to nodes that contradict each other, so that no list can
+    /// be trusted.
     package var isDivided = false
     /// Whether the sides of a partition have stayed apart after the network came back (split brain).
     package var isSplit = false
@@ -66,7 +68,7 @@ package struct Cluster: Hashable, Sendable, Codable {
         get { outOfContact == true }
         set { outOfContact = newValue ? true : nil }
     }
-    /// Recordings from before version 0.4 do not have it.
+    /// The storage of `isOutOfContact`. It is optional so that recordings from before version 0.4 can be decoded.
     private var outOfContact: Bool?
 
     /// A cluster of which nothing is known.
@@ -80,12 +82,14 @@ package struct Cluster: Hashable, Sendable, Codable {
     /// Whether the state of some node is not known.
     package var hasUnknownNodes: Bool { isOutOfContact || nodes.contains { $0.state == .unknown } }
 
-    /// Whether the lists are waiting for a node that no response identifies. RabbitMQ 3 lists a silent node as running.
+    /// Whether the broker's lists are stalled by a silent node that no response identifies. This happens because
+    /// RabbitMQ 3 lists a silent node as running.
     package var isWaitingForUnknownNode: Bool {
         hasHangingLists && cutLinks.isEmpty && !nodes.contains { [.silent, .cutOff, .minority].contains($0.state) }
     }
 
-    /// The groups of nodes that reach each other, the smallest first; empty without a partition, or if they are not known.
+    /// The groups of nodes that reach each other, the smallest first; empty without a partition, or if they are not
+    /// known.
     package var sides: [[String]] {
         func isApart(_ node: ClusterNode) -> Bool { node.state == .cutOff || node.state == .minority }
         func reach(_ one: ClusterNode, _ other: ClusterNode) -> Bool {

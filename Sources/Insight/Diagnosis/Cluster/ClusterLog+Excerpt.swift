@@ -1,7 +1,7 @@
 package import WarrenManagementModel
 
 extension ClusterLog {
-    /// An excerpt repeats this many buckets of the earlier state, because they may have been incomplete.
+    /// An excerpt repeats this many of the earlier log's last confirm buckets, because they may have been incomplete.
     private static let repeatedBuckets = 10.0
 
     /// What the log has gained since an earlier state. Merging all excerpts reproduces the log.
@@ -19,10 +19,11 @@ extension ClusterLog {
             guard let track = queue.track else { return part }
             let earlierEnd = earlier.queues.first { $0.id == queue.id }?.track?.end
             let from = earlierEnd.map { $0 - Self.repeatedBuckets * ConfirmTrack.width }
-            let first = track.buckets.indices.last {
+            // Start after the last bucket that is unrecorded, or that is too old to be repeated.
+            let lastSkipped = track.buckets.indices.last {
                 track.buckets[$0] == nil || track.time(of: $0) < from ?? -.infinity
             }
-            let start = first.map { $0 + 1 } ?? 0
+            let start = lastSkipped.map { $0 + 1 } ?? 0
             part.start = track.time(of: start)
             part.confirms = track.buckets[start...].compactMap { $0 }
             return part

@@ -61,7 +61,8 @@ extension ClusterLog {
                 if let open { periods[open].close(by: event) }
             case .leaderLost, .unavailable, .observed:
                 if open == nil { periods.append(Period(event, nil, until: queue.leaderlessAt ?? now)) }
-                // Between two polls it may have had a leader.
+                // A polled queue may have had a leader between two polls, so the period is certain only from this event
+                // on.
                 if isPolled { periods[periods.count - 1].from = event.at }
                 if event.kind == .unavailable || !queue.isReplicated { periods[periods.count - 1].state = .down }
             default: break
@@ -70,7 +71,7 @@ extension ClusterLog {
         return periods
     }
 
-    /// The watched queues, and those that were watched when they had an event.
+    /// The watched queues, plus placeholders for queues that are no longer watched but appear in events.
     package var knownQueues: [Queue] {
         var known = queues
         for event in events {
@@ -132,8 +133,8 @@ extension ClusterTimeline.Event {
         queue.exact == id.name.exact && vhost.map { $0.exact == id.vhost.exact } != false
     }
 
-    /// The state of its node after the event; nil if the event does not change it. Warren's own cluster names only the
-    /// fault.
+    /// The state of the event's node after the event; nil if the event does not change it. Events from Warren's own
+    /// cluster carry no state, so it is derived from their kind and fault.
     func state(after old: NodeState) -> NodeState? {
         guard !isOfOneLink else { return nil }
         guard state == nil else { return state }

@@ -1,8 +1,8 @@
 package import WarrenManagementModel
 
-/// What is known of a cluster, and what has happened to it: node states, cut links, elections and unavailable queues as typed
-/// events, and the confirms of the watched queues. Warren's own cluster sends these as timelines; for any other, a
-/// ``ClusterObserver`` writes them. Bounded to the last minute of confirms and a maximum number of events.
+/// What is known of a cluster, and what has happened to it: node states, cut links, elections and unavailable queues as
+/// typed events, and the confirms of the watched queues. Warren's own cluster sends these as timelines; for any other,
+/// a ``ClusterObserver`` writes them. Bounded to the last minute of confirms and a maximum number of events.
 ///
 /// ```swift
 /// var log = ClusterLog()
@@ -10,7 +10,8 @@ package import WarrenManagementModel
 /// let incident = log.incidents.last
 /// ```
 package struct ClusterLog: Hashable, Sendable {
-    /// How long confirms are kept, milliseconds: twice what an endpoint keeps, so that nothing is lost between answers.
+    /// How long confirms are kept, in milliseconds. This is twice as long as an endpoint keeps them, so that nothing is
+    /// lost between responses.
     static let span = Double(ClusterTimeline.secondsMax) * 2_000
     /// Maximum number of events.
     static let maxEvents = 400
@@ -37,13 +38,14 @@ package struct ClusterLog: Hashable, Sendable {
         package var leaders: [Leadership] = []
         /// See ``ClusterTimeline/Queue/leaderlessAt``.
         package var leaderlessAt: Double?
-        /// The first confirm after the end of a full `track`, which has no room for it; see
+        /// The time of the first confirm that arrived after `track` was full and stopped recording; see
         /// ``ClusterLog/follow(_:)``.
         var recoveredAt: Double?
 
         /// Whether several nodes hold the queue's contents.
         package var isReplicated: Bool { type != .classic || members.count > 1 }
-        /// Whether it may have a leader although none is known: no recent answer has shown it without one.
+        /// Whether the queue may have a leader although none is known, because no recent response showed it without
+        /// one.
         package func isLeaderUnknown(at now: Double) -> Bool {
             leaderlessAt.map { $0 == 0 || now - $0 > ClusterLog.maxLeaderlessAge } == true
         }
@@ -103,7 +105,8 @@ package struct ClusterLog: Hashable, Sendable {
         update(isPolled ? answer.queues : answer.queues.map(withoutMinority))
     }
 
-    /// Warren lists a member as online while its node runs. But a node in a minority has closed its clients' connections.
+    /// Marks a queue's members as offline if their nodes are in a minority. Warren lists a member as online while its
+    /// node runs, but such a node has closed its clients' connections.
     private func withoutMinority(_ queue: ClusterTimeline.Queue) -> ClusterTimeline.Queue {
         guard queue.type.needsMajority, queue.online.contains(where: { cluster[$0]?.state == .minority }) else {
             return queue
@@ -116,14 +119,14 @@ package struct ClusterLog: Hashable, Sendable {
 
     /// Records an unobserved period if a timeline does not reach back to the previous one. Call this before merging it.
     package mutating func noteGap(before answer: ClusterTimeline) {
-        let reach = answer.now - Double(ClusterTimeline.secondsMax) * 1_000
-        guard now > 0, now < reach else { return }
+        let timelineStart = answer.now - Double(ClusterTimeline.secondsMax) * 1_000
+        guard now > 0, now < timelineStart else { return }
         append(Event(at: now, kind: .observed, node: "", state: .unknown))
         for node in answer.nodes
         where !answer.events.contains(where: {
             $0.node == node.name && $0.queue == nil && $0.state(after: .running) != nil
         }) {
-            append(Event(at: reach, kind: .observed, node: node.name, state: node.state))
+            append(Event(at: timelineStart, kind: .observed, node: node.name, state: node.state))
         }
     }
 
@@ -157,7 +160,8 @@ package struct ClusterLog: Hashable, Sendable {
     mutating func append(_ event: Event) {
         events.insert(event, at: events.lastIndex { $0.at <= event.at }.map { $0 + 1 } ?? 0)
         guard events.count > Self.maxEvents else { return }
-        // Elections are frequent, and must not push out the failures that caused them.
+        // Drop the oldest queue event if queue events fill more than half of the log, and otherwise the oldest node
+        // event. Elections are frequent, and must not push out the failures that caused them.
         let isOfQueues = events.count { $0.queue != nil } > Self.maxEvents / 2
         events.remove(at: events.firstIndex { ($0.queue != nil) == isOfQueues } ?? 0)
         hasDroppedEvents = true
@@ -211,8 +215,9 @@ package struct ClusterLog: Hashable, Sendable {
         for event in fresh { append(event) }
     }
 
-    /// Whether an event is a later report of a lost leader that is known already. The deposed leader notices its loss
-    /// after the others. An answer that begins between their reports has only its own.
+    /// Whether an event is a second report of a leader loss that is already in the log. The deposed leader notices the
+    /// loss later than the other members, so a timeline that begins between the two reports contains only the later
+    /// one.
     private func isSameLoss(_ event: ClusterTimeline.Event, among known: [ClusterTimeline.Event]) -> Bool {
         guard event.kind == .leaderLost else { return false }
         let ofLeader = known.filter {
@@ -226,8 +231,8 @@ package struct ClusterLog: Hashable, Sendable {
         return last.kind == .leaderLost && last.term == event.term && event.at - last.at <= Incident.consequenceSpan
     }
 
-    /// Continues a frozen recording with a newer one: takes the time, the nodes, later events, and confirms until the
-    /// track is full. After that it takes only the first confirm of a queue that was silent.
+    /// Updates a frozen recording from a newer one: copies the time, the nodes and later events, and appends confirms
+    /// until a queue's track is full. After that, only the time of the queue's next confirm is noted, in `recoveredAt`.
     package mutating func follow(_ newer: ClusterLog) {
         guard newer.now >= now else { return }
         now = newer.now

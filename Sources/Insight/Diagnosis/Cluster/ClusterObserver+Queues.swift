@@ -1,7 +1,8 @@
 package import WarrenManagementModel
 
-/// Determines the leaders of the watched queues from the queues' own reports and from the states of their nodes.
-/// Brokers keep naming a dead node as the leader for a while, and for a classic queue they never stop.
+/// Determines the leaders of the watched queues from the queues' own reports and from the states of their nodes. The
+/// reports alone are not enough, because brokers keep naming a dead node as the leader for a while, or forever for a
+/// classic queue.
 extension ClusterObserver {
     struct WatchedQueue: Sendable {
         enum Status: Equatable {
@@ -52,7 +53,8 @@ extension ClusterObserver {
     package mutating func watch(_ ids: [QueueID]) {
         let kept = ids.compactMap { id in queues.first { $0.report.id == id } }
         guard kept.map(\.report.id) != queues.map(\.report.id) else { return }
-        // The end of an outage will not be seen, so the log must not say that it lasts.
+        // Mark dropped queues as unknown. The end of their outages will not be seen, so the log must not show them as
+        // ongoing.
         for place in queues.indices where !ids.contains(queues[place].report.id) {
             update(at: place, to: (.unknown, nil, nil))
         }
@@ -72,7 +74,7 @@ extension ClusterObserver {
                 record(report.replicas, of: report.id, from: from)
                 continue
             }
-            // A list that was stalled, or that was made soon after a change, shows the earlier state.
+            // Ignore a list that may be out of date: one that was stalled, or that was requested soon after a change.
             let changed = cluster.nodes.filter { report.leader == nil || $0.name == report.leader }.compactMap(\.since)
             guard from - Self.listAge >= queues[place].reportedAt.lowerBound, log.now - from < Self.maxListDelay,
                 !report.isReplicated || changed.allSatisfy({ from - $0 > Self.listAge })
@@ -112,8 +114,9 @@ extension ClusterObserver {
         queues[place].reportedAt = from...max(from, log.now)
     }
 
-    /// Notes when the terms of the watched queues rise: a member does that when it stands for election, and wins within
-    /// milliseconds (Ongaro, "Consensus: Bridging Theory and Practice", §9.6).
+    /// Records when the Raft terms of the watched queues rise. This dates an election, because a member raises the term
+    /// when it becomes a candidate, and wins within milliseconds (Ongaro, "Consensus: Bridging Theory and Practice",
+    /// §9.6).
     package mutating func record(terms: [QueueID: Int], from: Double) {
         for (place, queue) in queues.enumerated() {
             guard let number = terms[queue.report.id], number >= queue.term?.number ?? 0 else { continue }
@@ -122,8 +125,8 @@ extension ClusterObserver {
         }
     }
 
-    /// A node in a minority still serves its classic queues. A drained node has stopped its members of replicated
-    /// queues.
+    /// Whether a node is unavailable to this queue, which depends on the queue's type. A node in a minority still
+    /// serves its classic queues, and a drained node has stopped its members of replicated queues.
     private func isAway(_ node: ClusterNode, for queue: QueueLeadership) -> Bool {
         queue.needsMajority ? node.state != .running && node.state != .unknown : node.isAway && node.state != .minority
     }
@@ -142,10 +145,12 @@ extension ClusterObserver {
             guard let home = nodes.first ?? report.leader.map({ ClusterNode(name: $0, state: .running) }),
                 home.isServing
             else { return (.unknown, nil, nil) }
-            // A durable queue is recovered before its node serves. Any other one was deleted with the node.
+            // If the node has come back since the report, a durable queue is available again, because it is recovered
+            // before the node serves. A transient queue was deleted when the node went down.
             guard reportedAt < home.since ?? -.infinity else {
                 if report.leader != nil { return (.led(by: home.name), nil, reportedAt) }
-                // The loss of its node may not have been judged yet.
+                // Wait for a second report without a leader, because the loss of the node may not have been detected
+                // yet.
                 return queue.leaderlessReports > 1 ? (.down, nil, reportedAt) : (queue.status, nil, nil)
             }
             return report.isDurable == false && queue.isLost ? (.unknown, nil, nil) : (.led(by: home.name), home, nil)
@@ -159,7 +164,7 @@ extension ClusterObserver {
             return (.electing, nil, report.replicas.isEmpty ? nil : reportedAt)
         }
         guard let node = cluster[leader] else { return (.led(by: leader), nil, reportedAt) }
-        // A drained node hands its queues over.
+        // Only a leader that is away or degraded counts as lost, because a drained node hands its queues over.
         if node.isAway || node.state == .degraded { return (wellAt[leader] == nil ? .unknown : .electing, node, nil) }
         if node.state == .unknown { return (.unknown, nil, nil) }
         if queue.isLost, queue.reportedAt.upperBound < nodes.compactMap(\.since).max() ?? 0 {
@@ -181,7 +186,8 @@ extension ClusterObserver {
             })
     }
 
-    /// Why a queue has no majority. Members that are cut off together may have one, and go on for the clients on their side.
+    /// Describes why a queue has no majority. If most members are cut off, the text says that rather than calling them
+    /// down, because they may still form a majority for the clients on their side.
     private func lossOfMajority(among members: [String]) -> String {
         let states = members.compactMap { cluster[$0]?.state }
         let apart = states.count { $0 == .cutOff || $0 == .minority }
@@ -195,7 +201,8 @@ extension ClusterObserver {
         defer { queues[place] = queue }
         let old = queue
         let report = queue.report
-        // A node that has gone away may also have taken a new leader with it, which no report has named.
+        // After a long gap in observation, log a new loss even if the status is the same, because a leader that no
+        // report named may have been elected and lost in between.
         let unobservedFor = new.seenAt.map { $0 - (old.seenAt ?? $0) } ?? 0
         let isInterrupted = new.status == .electing && unobservedFor > Self.maxElectionGap
         queue.status = new.status
@@ -229,7 +236,7 @@ extension ClusterObserver {
         case .electing, .down:
             if new.status == .down, report.needsMajority {
                 event.text = lossOfMajority(among: report.members)
-                // The leader's own node may be healthy.
+                // If the leader's own node is healthy, name the node whose loss cost the majority instead.
                 if let cause = new.cause, cluster[event.node]?.state == .running { event.node = cause.name }
             }
             if let cause = new.cause {

@@ -1,7 +1,7 @@
 import WarrenManagementModel
 
-/// Writes the log of a cluster that records none itself, from the answers of its nodes. It has no clock and no sockets: the
-/// same answers give the same log. Times are milliseconds of the monitor.
+/// Builds the ``ClusterLog`` of a cluster that records no timeline itself, from the responses of its nodes. It has no
+/// clock and no sockets, so the same responses always give the same log. Times are milliseconds on the monitor's clock.
 ///
 /// A change happened after the old state was last seen and before the new one was first seen. Its event has both times.
 package struct ClusterObserver: Sendable {
@@ -13,7 +13,7 @@ package struct ClusterObserver: Sendable {
     private static let maxSilence: Milliseconds = 10_000
     /// A node that is merely slow may take this long to answer.
     private static let maxDelay: Milliseconds = 5_000
-    /// Once a node responds again, its peers either find it or miss it within this time.
+    /// Once a node responds again, its peers report it as either reachable or unreachable within this time.
     private static let rejoinTime: Milliseconds = NodeEvidence.reconnectTime + 2_000
     /// An uptime comes from the last statistics, so the start time derived from it may be off by up to this much.
     private static let startError: Milliseconds = 15_000
@@ -32,7 +32,7 @@ package struct ClusterObserver: Sendable {
     /// The milliseconds between two readings of the list of nodes, if the nodes are not polled individually.
     package var pace = 0.0
     var queues: [WatchedQueue] = []
-    /// The nodes that were away and whose members of the watched queues have not all caught up with their leaders.
+    /// The nodes that were away, and that still have a member of a watched queue that is behind its leader.
     var catchingUp: Set<String> = []
     /// Answers to requests that were sent before this time are ignored: the console may have been suspended since.
     private(set) var blindAt = -Double.infinity
@@ -44,15 +44,16 @@ package struct ClusterObserver: Sendable {
     private(set) var wellAt: [String: Double] = [:]
     /// When each node was last seen to serve before a time in which nothing was observed.
     private var servedUntil: [String: Double] = [:]
-    /// When each node started by its uptime, and when that uptime was asked for.
+    /// When each node started according to its uptime, and when that uptime was requested.
     private var starts: [String: (at: Double, seenAt: Double)] = [:]
-    /// When each cut link was last seen to be so, and when that was last concluded.
+    /// For each cut link, the time of the latest evidence of the cut, and when that evidence was last evaluated.
     private var cutLinks: [NodeEvidence.Pair: (seenAt: Double, notedAt: Double)] = [:]
     /// The nodes that have just joined, and when. With Mnesia such a node is listed before it has started.
     private var joining: [String: Double] = [:]
     /// When the last answer came; nil before the first, and while nothing is observed.
     private var heardAt: Double?
-    /// Until when the cluster was surely observed. A late answer may consist of parts that came much earlier.
+    /// The time until which the cluster was certainly observed. It can be before `heardAt`, because a slow response may
+    /// contain data from long before it arrived.
     private var observedUntil = 0.0
     /// How the last request failed, if one has failed since the last answer.
     private var failure: Heartbeat?
@@ -78,7 +79,7 @@ package struct ClusterObserver: Sendable {
         return evidence.isStray(listed, known: cluster)
     }
 
-    /// Drops the answers of a node, because they may have come from another one.
+    /// Discards the responses attributed to a node, for when they may have come from a different node.
     package mutating func forget(_ node: String) { evidence.forget(node) }
 
     /// Advances the clock. Call this before recording each answer, and before reading the log.
@@ -93,7 +94,7 @@ package struct ClusterObserver: Sendable {
         judgeContact()
     }
 
-    /// Notes an answer that says nothing about the nodes.
+    /// Records that the broker has responded, for a response that says nothing about the nodes.
     package mutating func hear() { hear(ofTime: log.now) }
 
     private mutating func hear(ofTime time: Double) {
@@ -109,7 +110,8 @@ package struct ClusterObserver: Sendable {
         judgeContact()
     }
 
-    /// Marks the cluster as out of contact as soon as every node fails, long before that time counts as not observed.
+    /// Marks the cluster as out of contact as soon as requests to every node fail. This happens long before
+    /// `maxSilence` has passed and the time is logged as unobserved.
     private mutating func judgeContact() {
         guard let heardAt, let failure, evidence.pulses.values.allSatisfy(\.fails) else {
             if cluster.isOutOfContact { log.cluster.isOutOfContact = false }
@@ -131,12 +133,13 @@ package struct ClusterObserver: Sendable {
         let changedAt = evidence.changedAt
         evidence.record(signal, known: cluster)
         if evidence.names != names { updateMembership(isNews: wasListed && evidence.alone.isEmpty, signal) }
-        // Most heartbeats change nothing.
+        // Skip judging the nodes after a successful heartbeat that changed nothing, which is the usual case.
         if signal.answer != .heartbeat(.answers) || evidence.changedAt != changedAt { judge() }
         if case .list(_, _, let statistics?) = signal.answer { findRestarts(statistics.uptimes, signal) }
         judgeContact()
     }
 
+    /// Starts an unobserved period, because no node has responded for too long. All node states become unknown.
     private mutating func loseSight() {
         let since = max(observedUntil, log.events.last?.at ?? 0)
         for node in cluster.nodes {
@@ -190,7 +193,8 @@ package struct ClusterObserver: Sendable {
             guard let old = starts.updateValue((start, signal.from), forKey: name), start > old.at + Self.startError,
                 start > old.seenAt - Self.maxDelay
             else { continue }
-            // Between two polls, a node may already be starting when it is first missed.
+            // Look for an outage in the log that already covers this restart. It may be dated after the start, because
+            // the node may already have been starting when a poll first missed it.
             let latestMiss = old.seenAt < blindAt ? start : start + Self.startError
             let wasSeenAway = log.periods(ofNode: name).contains {
                 $0.state?.isAway == true && $0.from <= latestMiss && $0.end?.at ?? .infinity >= old.seenAt
@@ -202,6 +206,7 @@ package struct ClusterObserver: Sendable {
         }
     }
 
+    /// Updates the state of each node from the current evidence, and then the links and the watched queues.
     private mutating func judge() {
         let now = log.now
         // While no node answers, it is not yet known whether this time will count as observed.
@@ -338,7 +343,7 @@ package struct ClusterObserver: Sendable {
                     at: since, notBefore: notBefore, kind: notBefore == nil ? .observed : .cut, node: pair.one,
                     fault: .link(pair.one, pair.other, .cut)))
         }
-        // A link is cut until it is seen to work, or until one of its ends has worse trouble.
+        // A link stays cut until it is seen to work, one of its nodes stops serving, or the evidence expires.
         for (pair, times) in known.sorted(by: { $0.key < $1.key }) where cut[pair] == nil {
             let isServing = serving.contains(pair.one) && serving.contains(pair.other)
             let works = isServing && evidence.isConfirmed(pair, at: now)

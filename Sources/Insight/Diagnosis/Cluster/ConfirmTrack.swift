@@ -84,7 +84,7 @@ package struct ConfirmTrack: Hashable, Sendable {
 }
 
 extension Double {
-    /// Limits the value to a range that fits an integer, and turns NaN into 0: times come from the endpoint, and
-    /// converting a value outside the range would trap.
+    /// The value limited to a range that fits an integer, with NaN as 0. Times come from the endpoint, and converting
+    /// an out-of-range value to an integer would trap.
     package var clamped: Double { isNaN ? 0 : Swift.min(Swift.max(self, -1e15), 1e15) }
 }

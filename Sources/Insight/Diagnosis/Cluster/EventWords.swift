@@ -2,7 +2,7 @@ import WarrenBasics
 package import WarrenManagementModel
 
 extension ClusterTimeline.Event {
-    /// The text mentions how much earlier an event may have happened if that is at least this long.
+    /// If an event may have happened at least this long before it was seen, its text says so.
     private static let minStatedUncertainty: Milliseconds = 3_000
     /// Times are capped at this, so that converting them to a `Duration` cannot overflow.
     private static let maxUncertainty: Milliseconds = 1e12
@@ -23,7 +23,7 @@ extension ClusterTimeline.Event {
                 }
             return "the link to \(other) \(condition)"
         }
-        // Warren's own cluster says what happened to a node.
+        // Events from Warren's own cluster already describe what happened to a node, so use their text.
         if state == nil, [.nodeDown, .nodeUp, .nodeServing].contains(kind), !text.isEmpty { return text }
         let base: String
         switch kind {
@@ -57,7 +57,7 @@ extension ClusterTimeline.Event {
         case .split: base = "split brain: the network is back, but the two sides still run separately"
         case .observed: base = observation
         }
-        // A change is dated when it is seen, and the answers may have been far apart.
+        // An event is dated when it was seen, so mention the uncertainty if the responses were far apart.
         let doubt =
             kind == .observed || at - earliest < Self.minStatedUncertainty
             ? "" : " (or up to \(Figures.wholeAge(.milliseconds(min(at - earliest, Self.maxUncertainty)))) earlier)"

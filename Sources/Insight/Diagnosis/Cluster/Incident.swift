@@ -10,16 +10,18 @@ package struct Incident: Hashable, Sendable {
     /// The earliest time at which the incident may have begun.
     package var earliest: Double { cause.earliest }
 
-    /// Where its chart begins. An unseen restart is dated by its end, so its chart begins when the node last served.
+    /// The time at which the incident's chart begins. A restart that was detected only from the uptime is dated by its
+    /// end, so its chart begins when the node was last seen serving.
     package var begin: Double { cause.kind == .restarted ? min(earliest, at) : at }
 
     /// Causes closer than this count as one incident, milliseconds: isolating a node cuts each of its links.
     static let sameCauseSpan = 100.0
-    /// A leader or a majority that is lost within this time after an incident is a consequence of that incident, milliseconds.
+    /// A leader or a majority that is lost within this time after an incident is a consequence of that incident,
+    /// milliseconds.
     package static let consequenceSpan = 5_000.0
-    /// The confirms of this many milliseconds before an incident belong to it.
+    /// How many milliseconds of confirms before an incident are treated as part of the incident.
     package static let lead = 500.0
-    /// A pause that begins within this many milliseconds after an incident belongs to it.
+    /// A pause in confirms is attributed to an incident if it begins within this many milliseconds after the incident.
     package static let reach = 1_500.0
 
     /// A repair that ends within this time after an incident is shown in one chart with the incident, milliseconds. A
@@ -28,15 +30,15 @@ package struct Incident: Hashable, Sendable {
     /// The events of one repair are at most this far apart.
     fileprivate static let repairLength: Milliseconds = 20_000
 
-    /// Whether a leader on a node was lost shortly before a time.
+    /// Whether this incident is the loss of a leader on `node`, shortly before `time`.
     fileprivate func isOfLeader(_ node: String, before time: Double) -> Bool {
         cause.kind == .leaderLost && cause.node == node && time - at <= Self.consequenceSpan
     }
 }
 
 extension ClusterLog {
-    /// The time from the first to the last event of the newest repair after an incident, such as a restart; nil if nothing
-    /// was repaired yet.
+    /// The time from the first to the last event of the newest repair after an incident, such as a restart; nil if
+    /// nothing was repaired yet.
     package func repair(after incident: Incident) -> ClosedRange<Double>? {
         let repairs = events.filter { $0.at > incident.at && [.nodeUp, .nodeServing, .healed].contains($0.kind) }
         guard let last = repairs.last?.at, let first = repairs.first(where: { last - $0.at <= Incident.repairLength })
@@ -44,8 +46,9 @@ extension ClusterLog {
         return first.at...last
     }
 
-    /// The queue whose leader and followers are shown unless the user chooses one: a replicated queue whose leader has changed
-    /// in the newest incident, or else the one that was watched longest, because the earlier time of any other is unknown.
+    /// The queue whose leader and followers are shown unless the user chooses one. Prefers a replicated queue whose
+    /// leader changed in the newest incident, and then the queue that has been watched longest, because more of its
+    /// history is known.
     package var defaultFocus: Queue? {
         let replicated = queues.filter(\.isReplicated)
         let since = incidents.last?.earliest ?? .infinity
@@ -61,7 +64,7 @@ extension ClusterLog {
         return events.filter { $0.kind == .restarted && $0.at >= incident.at && $0.earliest <= incident.at }
     }
 
-    /// The unseen restart of the only node of a queue.
+    /// The restart, detected only from the uptime, of the node that holds a queue's only copy; nil if there was none.
     package func restart(of queue: Queue, in incident: Incident) -> ClusterTimeline.Event? {
         restarts(in: incident).first { queue.members == [$0.node] }
     }
@@ -80,7 +83,8 @@ extension ClusterLog {
         var lastCause = -Double.infinity
         let restarts = events.filter { $0.kind == .restarted }
         for event in events {
-            // While nodes come back one by one, they miss each other for a moment. That is the end of their restart.
+            // While restarted nodes come back one by one, they briefly cannot reach each other. Such events belong to
+            // the restart, and are not new incidents.
             let isPartOfRestart = restarts.contains {
                 $0.earliest < event.at && event.at <= $0.at + Incident.consequenceSpan
             }

@@ -1,13 +1,14 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// The rules that turn answers into node states. A node is never blamed for one late answer, for a failure of the
-/// console's own network, or only on the report of a node that has no majority.
+/// The rules that turn responses into node states. A node is never blamed for one late response, for a failure of the
+/// console's own network, or only on the report of a node that has no majority. A report "finds" a node if it shows the
+/// node as reachable, and "misses" it if it shows the node as unreachable.
 extension NodeEvidence {
     /// A state that the evidence shows.
     struct Verdict {
         var state: NodeState
-        /// The first and the last time at which it is shown.
+        /// The times of the first and of the latest evidence for the state.
         var since, seenAt: Double
         /// When the node was last seen to be well.
         var notBefore: Double?
@@ -21,23 +22,25 @@ extension NodeEvidence {
     static let reconnectTime: Milliseconds = 4_000
     /// How long a node that has returned may take to join the others and to start its members.
     private static let joinTime: Milliseconds = 10_000
-    /// How long to wait for the next answer of a peer that has just found a node. It takes longer across a cut link.
+    /// Before a node is blamed, how long to wait for the next report of a peer that has just reached it. That report
+    /// takes longer if a link is cut.
     private static let peerWait: (usual: Milliseconds, acrossCutLink: Milliseconds) = (2_000, 12_000)
-    /// How many reports must miss a node. Behind a load balancer, the next one may come from a peer that reaches it.
+    /// How many reports must miss a node before it is blamed. More are required behind a load balancer, because the
+    /// next report may come from a peer that reaches the node.
     private static let minMisses = (ifGone: 1, ifSilent: 2, viaBalancer: 3, viaBalancerAcrossCutLink: 12)
     /// A link counts as working for this long after it was last seen to work.
     private static let linkLifetime: Milliseconds = 20_000
     /// How long a node may refuse connections, without a report from a peer, before its state is unknown.
     private static let refusalWait: (usual: Milliseconds, whileStalled: Milliseconds) = (5_000, 15_000)
-    /// A node was stopped on purpose if its members were seen stopped this soon after they ran and before it was
-    /// missed.
+    /// A node counts as stopped on purpose if its queue members were seen stopped within `afterRunning` of last
+    /// running, and at most `beforeMiss` before the node was first missed.
     private static let cleanStop: (afterRunning: Milliseconds, beforeMiss: Milliseconds) = (6_000, 3_000)
     /// How long to wait for a report of the members, which shows whether a missing node was stopped on purpose.
     private static let memberReportWait: Milliseconds = 2_000
-    /// A node that was down must report a minority this much later to count as cut off, because it may just be
-    /// starting.
+    /// A node that was down counts as cut off only if it reports a minority at least this long afterwards, because
+    /// until then it may just be starting.
     private static let minCutOffDelay: Milliseconds = 2_000
-    /// How long the members of a node must have been stopped for it to be degraded.
+    /// How long a node's queue members must have been stopped for the node to count as degraded.
     private static let degradedAfter: (ifRunning: Milliseconds, otherwise: Milliseconds) = (4_000, 1_500)
     /// A node that returns counts as running after it has been found for this long, even without proof that it has its
     /// data.
@@ -80,8 +83,8 @@ extension NodeEvidence {
     }
 
     /// The reports in which a majority has missed a node since it was last found, oldest first; empty if there are too
-    /// few. A node may be listed as not running while its members run, and vice versa, so lists and member reports
-    /// count separately.
+    /// few to be sure. Node lists and reports of queue members are counted separately, because a node may be listed as
+    /// not running while its members run, and vice versa.
     private func sureMisses(of node: ClusterNode, in cluster: Cluster) -> [Report] {
         let name = node.name
         guard reports.contains(where: { $0.misses(name) }) else { return [] }
@@ -96,11 +99,12 @@ extension NodeEvidence {
             let misses = reports(sinceFinding: name, isList: isList).filter { $0.isOfMajority && $0.misses(name) }
             guard let first = misses.first, let last = misses.last else { return [] }
             if node.isAway { return misses }
-            // One member of one queue may be slow.
+            // Ignore misses in member reports if a node list has found the node since, because a single queue member
+            // may just be slow.
             if reports.contains(where: { $0.isList && !isList && $0.finds(name) && $0.from >= first.from }) {
                 return []
             }
-            // Another node has just found it, and its next answer is awaited.
+            // If another peer has just found the node, wait for that peer's next report before blaming the node.
             let wait = isInCutLink ? Self.peerWait.acrossCutLink : Self.peerWait.usual
             let isAwaited = reports.contains { found in
                 let isFromPeer = !found.observer.isEmpty && found.observer != name
@@ -141,7 +145,7 @@ extension NodeEvidence {
 
     private func lastMembers(_ name: String) -> Report? { reports.last { !$0.isList && $0.reaches[name] != nil } }
 
-    /// The only observer of some reports; nil if there are several.
+    /// The one node that made all of these reports; nil if several did, and empty if the observer is unknown.
     private func soleObserver(of reports: [Report]) -> String? {
         let named = Set(reports.map(\.observer)).subtracting([""])
         return named.count > 1 ? nil : named.first ?? ""
@@ -158,11 +162,12 @@ extension NodeEvidence {
             evidence: "lists only itself, as after a start with an empty data directory")
     }
 
-    /// A node that fails to answer the console, and that no other node has found since.
+    /// The verdict for a node that does not respond to the console, and that no peer has reached since.
     private func failing(_ old: ClusterNode, _ misses: [Report]) -> Verdict? {
         guard let pulse = pulses[old.name], pulse.fails else { return nil }
         let since = pulse.since + (pulse.answer == .silent ? Self.margin : 0)
-        // Even a peer without a majority can confirm what the console sees, if it could reach this node until then.
+        // A peer without a majority can still confirm the failure that the console sees, provided that it could reach
+        // this node until the failure began.
         let lost = reports.reversed().filter { $0.reaches[old.name] != nil && $0.to >= pulse.since }
             .prefix { !$0.finds(old.name) }
             .last {
@@ -182,7 +187,7 @@ extension NodeEvidence {
             evidence: isMissed ? "is unreachable from this console and from its peers" : "does not answer this console")
         let hasEnded = [.down, .stopped].contains(old.state) && old.seenFrom == nil
         guard pulse.answer == .refused || hasEnded else { return verdict }
-        // A drained node refuses connections too.
+        // A refused connection alone does not prove that the node is down, because a drained node refuses them too.
         let isGoneUndrained = memberGoneAt > pulse.since && drained[old.name] == nil
         guard isMissed || hasEnded || isGoneUndrained else {
             verdict.state = .unknown
@@ -213,7 +218,7 @@ extension NodeEvidence {
         return members.from < first.from && last.from - members.from < Self.memberReportWait ? nil : .down
     }
 
-    /// The smaller side of a split brain.
+    /// The verdict for a node on the smaller side of a split brain.
     private func split(_ old: ClusterNode) -> Verdict? {
         guard let apart = partitions[old.name], apart.count * 2 >= names.count, let listedAt else { return nil }
         return Verdict(
@@ -221,16 +226,17 @@ extension NodeEvidence {
             evidence: "has not rejoined \(apart.listed) since a partition")
     }
 
-    /// A node that a majority misses.
+    /// The verdict for a node that a majority cannot reach.
     private func missed(_ old: ClusterNode, _ misses: [Report], seenAt: Double) -> Verdict? {
         let name = old.name
         guard let first = misses.first, let last = misses.last else { return nil }
-        // An answer that has waited for another node may show any moment up to its end.
+        // A response that was stalled by another node may describe any moment until it arrived, so date it by its end.
         let isLate = first.hasWaited && wasAnotherMissed(than: name, before: first)
         var verdict = Verdict(
             state: .cutOff, since: isLate ? first.to : first.from, seenAt: last.from, notBefore: foundAt[name],
             evidence: "answers this console, but not its peers")
-        // A node's own report takes longer than those of its peers. One from before or after a freeze proves nothing.
+        // Whether the node's own minority report shows that it is cut off rather than frozen. That report takes longer
+        // than those of its peers, and proves nothing if it was made before or after a freeze.
         func provesCutOff(_ own: Report) -> Bool {
             if old.state != .silent || own.from > seenAt { return true }
             return minorityReports(of: name).contains { $0.from > old.since ?? 0 && $0.to < last.from }
@@ -271,7 +277,7 @@ extension NodeEvidence {
         }
     }
 
-    /// A node that reaches no majority, and one that only such nodes miss.
+    /// The verdict for a node that cannot reach a majority, or that is missed only by nodes without a majority.
     private func outnumbered(_ old: ClusterNode, in cluster: Cluster) -> Verdict? {
         let sightings = minorityReports(of: old.name)
         // Behind a load balancer, a report may have come from any node that it finds.
@@ -297,7 +303,8 @@ extension NodeEvidence {
             verdict.evidence = "answers this console, but cannot reach \(alive.map(\.name).listed)"
             return verdict
         }
-        // In a split brain it lists the others as not running, although their members answer it.
+        // Keep the minority state, because in a split brain the node lists its peers as not running although their
+        // queue members respond to it.
         if old.state == .minority, last.isList {
             verdict.state = old.state
             verdict.evidence = old.evidence
@@ -311,8 +318,8 @@ extension NodeEvidence {
         return verdict
     }
 
-    /// Whether all the nodes that a report finds are on one side. They are not if another report divides them differently, as
-    /// across a cut link.
+    /// Whether all the nodes that a report finds are on one side. They are not if another report divides them
+    /// differently, as across a cut link.
     private func showsOneSide(_ report: Report) -> Bool {
         let found = report.reaches.keys.filter(report.finds)
         let missed = report.reaches.keys.filter(report.misses)
@@ -332,7 +339,7 @@ extension NodeEvidence {
             evidence: "answers \(last.observer), which has no majority; add its address to check what it reaches")
     }
 
-    /// A node that answers, or that is found.
+    /// The verdict for a node that responds to the console, or that a peer reaches.
     private func serving(_ old: ClusterNode, seenAt: Double, wasWell: Bool) -> Verdict? {
         let name = old.name
         let pulse = pulses[name].flatMap { $0.fails ? nil : $0 }
@@ -367,9 +374,10 @@ extension NodeEvidence {
                 }
                 guard hasWaitedForProof else { return nil }
             }
-            // A peer whose members are still starting gives no majority yet.
-            let working = found.reaches.values.count { $0 == .up }
-            if old.state == .minority, working * 2 <= found.reaches.count { return nil }
+            // The node stays in a minority until more than half of the nodes are up. Peers whose members are still
+            // starting do not count.
+            let upCount = found.reaches.values.count { $0 == .up }
+            if old.state == .minority, upCount * 2 <= found.reaches.count { return nil }
         }
         return Verdict(
             state: .running, since: since, seenAt: time,
@@ -423,7 +431,8 @@ extension NodeEvidence {
                     return isFound || isKnown ? (first.from, last.from) : nil
                 }
                 var times = dispute(other, by: node.name)
-                // Behind a load balancer, the answers that miss one end come from the other, and take turns.
+                // Behind a load balancer the observer is unknown, so a cut link shows as alternating reports that miss
+                // one end and then the other.
                 if times == nil, let there = dispute(other, by: ""), let back = dispute(node, by: ""),
                     max(there.since, back.since) < min(there.seenAt, back.seenAt) || isKnown
                 {
@@ -465,7 +474,7 @@ extension NodeEvidence {
         }
     }
 
-    /// Whether the answers of a node with another view of the cluster take turns with those of the others.
+    /// Whether responses through a load balancer alternate between nodes that have different views of the cluster.
     func isDivided(_ cluster: Cluster) -> Bool {
         reports.suffix(Self.recentReportCount).contains { $0.observer.isEmpty }
             && cluster.nodes.contains { [.cutOff, .stray].contains($0.state) && $0.seenFrom == nil }

@@ -3,7 +3,7 @@ import WarrenManagementModel
 /// What the nodes have recently reported about themselves and each other. ``verdict(on:seenAt:wasWell:in:)`` draws the
 /// conclusions. Times are milliseconds on the monitor's clock.
 struct NodeEvidence: Sendable {
-    /// The heartbeats of one node since their answer last changed.
+    /// A run of consecutive heartbeats to one node that all had the same result.
     struct Pulse: Sendable {
         var answer: Heartbeat
         var since: Double
@@ -11,17 +11,21 @@ struct NodeEvidence: Sendable {
         var answeredAt: Double?
         var askedAt: Double
         var replyTime: Double
-        /// Whether it has failed twice while another node answered in between, which rules out the console's network.
+        /// Whether the node has failed two heartbeats while another node answered in between. This rules out the
+        /// console's own network as the cause.
         var isConfirmed = false
 
         var fails: Bool { answer == .refused || answer == .silent }
     }
 
-    /// One list of nodes, or the members of some quorum queues as one node has reached them at one time.
+    /// One node's view of which nodes it can reach. It comes from a list of nodes, or from the status of the members of
+    /// some quorum queues. The reporting node is the observer. A report "finds" the nodes that the observer reached,
+    /// and "misses" the others.
     struct Report: Sendable {
-        /// Which share of the cluster's nodes the observer reaches. A queue's majority is not the cluster's.
+        /// Whether the observer reaches a majority of the cluster's nodes. A majority of one queue's members is not
+        /// enough.
         enum Standing {
-            /// Only such a report proves something against the nodes that it misses.
+            /// The observer is with the majority. Only such a report proves that the nodes it misses are unavailable.
             case majority
             /// The observer may itself be cut off.
             case minority
@@ -29,7 +33,7 @@ struct NodeEvidence: Sendable {
             case undecided
         }
 
-        /// Empty if it is not known.
+        /// The node that gave the report; empty if that is not known.
         let observer: String
         let isList: Bool
         let from, to: Double
@@ -38,11 +42,14 @@ struct NodeEvidence: Sendable {
 
         var isOfMajority: Bool { standing == .majority }
 
-        /// RabbitMQ waits 5 s or more for a silent node, except in the status of a quorum queue on 4.3.
+        /// Whether the answer took so long that the observer must have waited for a silent node. RabbitMQ waits 5 s or
+        /// more for such a node, except in the status of a quorum queue on 4.3.
         var hasWaited: Bool { to - from > NodeEvidence.waitTime }
 
         func misses(_ name: String) -> Bool { reaches[name]?.isMiss == true }
-        /// RabbitMQ 3.13.7 waits 5 s, and then lists the silent node as running. Later releases wait 10 s, and name it.
+        /// Whether the report proves that the observer reached a node. A slow list may prove nothing, because RabbitMQ
+        /// 3.13.7 waits 5 s for a silent node and then lists it as running. Later releases wait 10 s, and list it as
+        /// not running.
         func finds(_ name: String) -> Bool {
             guard reaches[name]?.isMiss == false else { return false }
             guard isList, hasWaited else { return true }
@@ -69,7 +76,8 @@ struct NodeEvidence: Sendable {
     private static let minWaitToNameSilentNode: Milliseconds = 9_000
     /// How long a report is kept. RabbitMQ 4.2.5 takes 24 s for one in which two members are silent.
     private static let reportLifetime: Milliseconds = 30_000
-    /// The rate of a link compares two samples, which are 5 s apart and up to 5 s old.
+    /// How old the traffic that is reported between two nodes may be. The rate comes from two samples that are 5 s
+    /// apart, and the newer sample is up to 5 s old.
     static let trafficAge: Milliseconds = 10_000
     /// A node that has answered a heartbeat within this time is alive. It gets one every second.
     private static let pulseAge: Milliseconds = 1_500
@@ -83,11 +91,13 @@ struct NodeEvidence: Sendable {
     private static let maxBreak: Milliseconds = 4_000
     /// A node that has listed only itself for this long, with no sign of the others, is taken to be the whole cluster.
     private static let maxStrayTime: Milliseconds = 600_000
-    /// A stray node behind a load balancer would have answered at least one of this many lists.
+    /// A stray node is forgotten after this many lists have come through a load balancer from other nodes. If it were
+    /// still there, it would have answered at least one of those requests.
     private static let listsUntilStrayIsGone = 20
     /// How many reports of each kind are kept per observer. A load balancer counts as one observer, so it needs more.
     private static let keptReports = (ofNode: 8, viaBalancer: 24)
-    /// A report that came through a load balancer is a change only if it differs from this many earlier ones.
+    /// A report that came through a load balancer counts as a change only if it differs from each of this many previous
+    /// reports.
     private static let comparedReportsViaBalancer = 6
 
     /// The nodes of the last list, or else the members of quorum queues.
@@ -98,24 +108,25 @@ struct NodeEvidence: Sendable {
     private(set) var drained: [String: Double] = [:]
     private(set) var partitions: [String: [String]] = [:]
     private(set) var pulses: [String: Pulse] = [:]
-    /// In the order in which they were asked for.
+    /// The recent reports, in the order in which they were requested.
     private(set) var reports: [Report] = []
-    /// When a majority last found each node.
+    /// When each node was last reached by an observer that was with the majority.
     private(set) var foundAt: [String: Double] = [:]
-    /// When each node last showed that it has its data: its member of a queue ran, or it listed the others. A node that
-    /// could show it has an entry.
+    /// When each node last proved that it still has its data, by running its member of a queue or by listing the other
+    /// nodes. The time is `-infinity` for a node that had the chance to prove this and has not done so.
     private(set) var provenAt: [String: Double] = [:]
-    /// Since when the members of a node have been reported as stopped, and until when.
+    /// For each node whose queue members are reported as stopped, the times of the first and the last such report.
     private(set) var stopped: [String: ClosedRange<Double>] = [:]
     /// The nodes that list only themselves, and when they first and last did.
     private(set) var alone: [String: ClosedRange<Double>] = [:]
-    /// When each link was last known to work, and between which times the lists since have shown it without traffic.
+    /// For each pair of nodes, when the link between them was last known to work. `idle` spans the later lists that
+    /// showed no traffic on that link.
     private(set) var links: [Pair: (workedAt: Double?, idle: ClosedRange<Double>?)] = [:]
-    /// When a node last failed to report members, because the node of one was gone.
+    /// When a request for a queue's members last failed because one member's node was gone.
     private(set) var memberGoneAt = -Double.infinity
     /// When an answer last differed from the earlier ones.
     private(set) var changedAt: Double?
-    /// When the newest request that had an answer was sent.
+    /// When the most recent answered request was sent.
     private var heardAt = -Double.infinity
     /// Since when answers have come without a break.
     private var heardSince = -Double.infinity
@@ -144,7 +155,8 @@ struct NodeEvidence: Sendable {
         heardAt = max(heardAt, signal.from)
     }
 
-    /// Whether a list comes from a node that has left its cluster. The others can be forgotten only while they are away.
+    /// Whether a list comes from a stray node: one that has left its cluster and now lists only itself. The alternative
+    /// is that the other nodes were removed from the cluster, which is possible only while they are down.
     func isStray(_ listed: [String: NodeSignal.Reach], known: Cluster) -> Bool {
         guard listed.count == 1, let name = listed.keys.first, names.count > 1, names.contains(name) else {
             return false
@@ -154,13 +166,14 @@ struct NodeEvidence: Sendable {
         {
             return false
         }
-        // A node that has run all the time is what is left of the cluster, unless another one serves too.
+        // If this node has been running all along and no other node serves, it is the last node of the cluster and not
+        // a stray.
         return known.nodes.contains { node in
             node.name == name ? ![.running, .minority].contains(node.state) : node.isServing
         }
     }
 
-    /// Drops the answers of a node, because they may have come from another one.
+    /// Drops the answers attributed to a node, because they may really have come from another node.
     mutating func forget(_ name: String) {
         pulses[name] = nil
         reports.removeAll { $0.observer == name }
@@ -184,7 +197,8 @@ struct NodeEvidence: Sendable {
     private mutating func record(_ answer: Heartbeat, _ signal: NodeSignal) {
         guard !signal.node.isEmpty else { return }
         let old = pulses[signal.node]
-        // A node that thaws answers a heartbeat that was sent while it was frozen.
+        // Date a success from its reply, because a node that resumes after a freeze also answers a heartbeat that was
+        // sent while it was frozen.
         var pulse = Pulse(
             answer: answer, since: answer == .answers ? signal.to : signal.from,
             answeredAt: answer == .answers ? signal.from : old?.answeredAt, askedAt: signal.from,
@@ -205,7 +219,8 @@ struct NodeEvidence: Sendable {
         _ listed: [String: NodeSignal.Reach], drained: [String], _ statistics: NodeSignal.Statistics?,
         _ signal: NodeSignal
     ) {
-        // The first answer behind a load balancer may have come from the stray node.
+        // The previous list had only one node, and this list has that node and others. So the previous list, for
+        // example the first through a load balancer, may have come from a stray node.
         if names.count == 1, listed.count > 1, signal.node.isEmpty || !names.contains(signal.node), let listedAt,
             let name = names.first, listed[name] != nil
         {
@@ -248,7 +263,7 @@ struct NodeEvidence: Sendable {
         if found.count * 2 > size { return .majority }
         if missed.count * 2 > size { return .minority }
         guard reaches.count == size else { return .undecided }
-        // One half misses the other. It is believed only while that half gives no sign of life.
+        // Exactly half of the nodes are unreachable. Trust the observer only while those nodes give no sign of life.
         func answersConsole(_ name: String) -> Bool {
             guard let pulse = pulses[name], !pulse.fails else { return false }
             return time - pulse.askedAt < Self.pulseAge
@@ -261,13 +276,14 @@ struct NodeEvidence: Sendable {
     @discardableResult
     private mutating func add(_ reaches: [String: NodeSignal.Reach], _ signal: NodeSignal, isList: Bool) -> Report {
         let found = reaches.filter { !$0.value.isMiss }.keys
-        // No node misses itself.
+        // A node always reaches itself. So if an unknown observer reaches only one node, it must be that node.
         let observer = signal.node.isEmpty && found.count == 1 && reaches.count >= names.count ? found.first : nil
         let report = Report(
             observer: observer ?? signal.node, isList: isList, from: signal.from, to: signal.to, reaches: reaches,
             standing: standing(of: reaches, isList: isList, at: signal.from))
         let earlier = reports.indices.filter { reports[$0].observer == report.observer && reports[$0].isList == isList }
-        // Behind a load balancer different answers may take turns, and the queues may have different members.
+        // Compare with several earlier reports if they came through a load balancer, because nodes with different views
+        // may answer in turn. Compare only the nodes that both reports have, because queues may have different members.
         let compared = earlier.suffix(report.observer.isEmpty ? Self.comparedReportsViaBalancer : 1).map { reports[$0] }
         func agrees(_ other: Report) -> Bool {
             other.hasWaited == report.hasWaited && reaches.allSatisfy { other.reaches[$0.key] ?? $0.value == $0.value }
@@ -286,7 +302,8 @@ struct NodeEvidence: Sendable {
                 stopped[name] = reach == .stopped ? (stopped[name]?.lowerBound ?? report.from)...report.from : nil
             }
             guard report.finds(name) else { continue }
-            // A half may be believed about the other half, but does not show that its own nodes have a majority.
+            // A report that reaches exactly half of the nodes may be trusted about the other half, but it does not
+            // prove that the reached nodes have a majority.
             let isHalf = found.count * 2 == reaches.count
             if report.isOfMajority, !isHalf, reach == .up { foundAt[name] = max(foundAt[name] ?? 0, report.from) }
             if isList ? name == report.observer : reach == .up {
@@ -302,7 +319,7 @@ struct NodeEvidence: Sendable {
 }
 
 extension NodeSignal {
-    /// Whether it shows that the console reaches the broker.
+    /// Whether this signal proves that the console can reach the broker.
     var isAnswered: Bool {
         switch answer {
         case .heartbeat(.refused), .heartbeat(.silent): false

@@ -2,11 +2,11 @@ package import WarrenManagementModel
 
 /// One answer of one node about its cluster. Times are milliseconds on the monitor's clock.
 package struct NodeSignal: Hashable, Sendable, Codable {
-    /// How the answering node finds a node.
+    /// The state of a node as the answering node sees it.
     package enum Reach: String, Hashable, Sendable, Codable {
         /// It answers.
         case up
-        /// It answers, and its member of the queue does not run.
+        /// The node answers, but its member of the queue is not running.
         case stopped
         /// It is connected, and did not answer in time.
         case silent
@@ -16,18 +16,19 @@ package struct NodeSignal: Hashable, Sendable, Codable {
 
     /// The parts of a list of nodes that come only with statistics. Each node reports them about itself.
     package struct Statistics: Hashable, Sendable, Codable {
-        /// The nodes from which each one has stayed apart since a partition. Only Mnesia does that.
+        /// For each node, the peers that it has not rejoined since a partition. This happens only with Mnesia.
         var partitions: [String: [String]] = [:]
-        /// The peers that each one has lately heard from (true), or has not (false).
+        /// For each node, whether it has recently received traffic from each of its peers.
         var traffic: [String: [String: Bool]] = [:]
-        /// Milliseconds since each one started.
+        /// The uptime of each node, in milliseconds.
         var uptimes: [String: Int] = [:]
     }
 
     package enum Answer: Hashable, Sendable, Codable {
-        /// Whether it serves.
+        /// The result of a heartbeat, which shows whether the node serves clients.
         case heartbeat(Heartbeat)
-        /// The members of one or more quorum queues. Before 4.3, RabbitMQ names none if the node of one is gone.
+        /// The state of each node that hosts a member of the queried quorum queues. Empty if the request failed, as it
+        /// does before RabbitMQ 4.3 when any member's node is gone.
         case members([String: Reach])
         /// The list of nodes, and those of them that are marked as drained.
         case list([String: Reach], drained: [String], statistics: Statistics? = nil)
@@ -50,20 +51,23 @@ package struct NodeSignal: Hashable, Sendable, Codable {
 }
 
 extension NodeSignal.Answer {
-    /// Joins what one node has answered at the same time about several queues. A node counts as reached if any of its members is.
+    /// Merges the member statuses that one node reported for several queues at the same time. A node counts as reached
+    /// if any of its members was reached.
     ///
     /// - Parameter observer: The node that has answered; empty if that is not known.
     package init(_ statuses: [[ReplicaStatus]], by observer: String) {
         let bestFirst: [NodeSignal.Reach] = [.up, .stopped, .silent, .gone]
-        // A queue that is being deleted has stopped all its members.
-        let telling = statuses.filter { $0.contains(where: \.isUp) || $0.allSatisfy { NodeSignal.Reach($0).isMiss } }
-        var reaches = Dictionary(telling.joined().map { ($0.node, NodeSignal.Reach($0)) }) { one, other in
+        // Ignore a queue whose reachable members are all stopped, because it may just be in the process of being
+        // deleted.
+        let usable = statuses.filter { $0.contains(where: \.isUp) || $0.allSatisfy { NodeSignal.Reach($0).isMiss } }
+        var reaches = Dictionary(usable.joined().map { ($0.node, NodeSignal.Reach($0)) }) { one, other in
             bestFirst.first { $0 == one || $0 == other } ?? one
         }
         if !observer.isEmpty, reaches[observer] == nil { reaches[observer] = .up }
-        // No members at all would mean that the request has failed.
+        // If every queue was ignored, use them all after all, because an empty result would mean that the request
+        // failed.
         self = .members(
-            telling.isEmpty ? Dictionary(statuses.joined().map { ($0.node, NodeSignal.Reach($0)) }) { $1 } : reaches)
+            usable.isEmpty ? Dictionary(statuses.joined().map { ($0.node, NodeSignal.Reach($0)) }) { $1 } : reaches)
     }
 
     package init(_ nodes: [NodeInfo]) {
@@ -83,7 +87,7 @@ extension NodeSignal.Answer {
 }
 
 extension NodeSignal.Reach {
-    /// The words are those of RabbitMQ 3.13.7 to 4.3.6.
+    /// Classifies a member by its state, as RabbitMQ 3.13.7 to 4.3.6 spell it.
     package init(_ member: ReplicaStatus) {
         self =
             switch member.state {

@@ -13,7 +13,7 @@ package enum Outage: Hashable, Sendable {
     /// A pause longer than usual that is not over yet.
     case lasting(from: Double, to: Double)
 
-    /// How long, milliseconds.
+    /// The length of the outage so far; nil if there is no outage.
     package var milliseconds: Double? {
         switch self {
         case .ended(let from, let to), .lasting(let from, let to): to - from
@@ -39,7 +39,7 @@ extension ClusterLog.Queue {
     private static let baselineSpan = 5_000.0
     /// Only this many of the demo's most recent pauses count, because it publishes more often shortly before a fault.
     private static let demoPauses = 100
-    /// A pause that begins more than this after the incident has another cause, milliseconds.
+    /// A pause that begins more than this many milliseconds after the incident is attributed to another cause.
     private static let reach = Incident.reach
     /// A pause is an outage if it is this many times as long as the longest usual one. This allows for random
     /// variation.
@@ -55,22 +55,22 @@ extension ClusterLog.Queue {
         guard let track, !track.buckets.isEmpty else { return .notMeasured }
         if let last = track.lastConfirm, last < track.start {
             // The queue has been silent for so long that the bucket of its last confirm was dropped.
-            let isOfThis = last >= begin - Self.baselineSpan && last < incident.at + Self.reach
-            return isOfThis ? .lasting(from: last, to: now) : .idle
+            let isDueToIncident = last >= begin - Self.baselineSpan && last < incident.at + Self.reach
+            return isDueToIncident ? .lasting(from: last, to: now) : .idle
         }
         guard track.start < begin else { return .notMeasured }
         let from = max(begin - Self.baselineSpan, min(floor, begin - Incident.lead), track.start)
         let confirms = track.buckets.indices.filter { (track.buckets[$0] ?? 0) > 0 && track.time(of: $0) >= from }
             .map(track.time)
         guard let first = confirms.first, first < begin else { return .idle }
-        var before: [Double] = []
+        var pausesBefore: [Double] = []
         var worst: (from: Double, to: Double)?
-        // The longest pause of which a part was not recorded.
+        // The longest pause that overlaps a gap in the recording.
         var unknown = 0.0
         for (earlier, later) in zip(confirms, confirms.dropFirst()) {
             let pause = later - earlier
             if later < begin {
-                before.append(pause)
+                pausesBefore.append(pause)
             } else if earlier < incident.at + Self.reach, pause > (worst.map { $0.to - $0.from } ?? 0) {
                 if track.hasHole(from: earlier, to: later) {
                     unknown = max(unknown, pause)
@@ -79,8 +79,8 @@ extension ClusterLog.Queue {
                 }
             }
         }
-        let usualPause = before.suffix(isDemo ? Self.demoPauses : .max).max() ?? 0
-        // Add one bucket for the precision of the times.
+        let usualPause = pausesBefore.suffix(isDemo ? Self.demoPauses : .max).max() ?? 0
+        // Add the width of one bucket, because the times of confirms are only that precise.
         let threshold = usualPause * Self.pauseMargin + ConfirmTrack.width
         if let last = confirms.last, last < incident.at + Self.reach {
             if let recoveredAt, recoveredAt - last > threshold { return .ended(from: last, to: recoveredAt) }
@@ -92,7 +92,7 @@ extension ClusterLog.Queue {
 }
 
 extension ConfirmTrack {
-    /// Whether something between two times was not recorded.
+    /// Whether the recording has a gap between two times.
     fileprivate func hasHole(from: Double, to: Double) -> Bool {
         let first = max(0, Int(((from - start) / Self.width).rounded().clamped))
         let last = min(buckets.count, Int(((to - start) / Self.width).rounded().clamped))

@@ -40,11 +40,12 @@ package struct QueueLeadership: Hashable, Sendable, Codable {
             let leading = replicas.filter { $0.state == "leader" }.max { ($0.term ?? 0) < ($1.term ?? 0) }
             leader = leading?.node
             term = leading?.term
-            // The queue's own lists are older, and count the stopped member of a drained node as online.
+            // Prefer the members' reports. The queue's own lists are older, and count the stopped member of a drained
+            // node as online.
             members = replicas.map(\.node)
             online = replicas.filter(\.isUp).map(\.node)
         }
-        // The last leader goes on calling itself the leader, but can confirm nothing.
+        // A leader that has lost its majority still calls itself the leader, but it cannot confirm anything.
         if isInMinority { leader = nil }
     }
 

@@ -12,10 +12,10 @@ package struct ShortNames: Hashable, Sendable {
 
     private static let separators: Set<Character> = ["@", ".", "-", "_"]
 
-    /// Longer names are hard to tell apart.
+    /// Full names longer than this are hard to tell apart, so the short names are preferred.
     private static let maxLength = 32
 
-    /// The longest first, because one name may be the beginning of another.
+    /// Sorted longest first, so that ``shorten(_:)`` does not replace a name that is only the prefix of another.
     private let names: [Name]
 
     /// A single node is named after its host, without the domain.
@@ -29,7 +29,7 @@ package struct ShortNames: Hashable, Sendable {
     /// Whether the full names are so long that the short ones are better even where there is room.
     package var isPreferred: Bool { names.first?.whole.count ?? 0 > Self.maxLength }
 
-    /// A text in which every node has its short name.
+    /// Replaces each full node name in a text with its short name.
     package func shorten(_ text: String) -> String {
         names.first { $0.whole == text }?.short ?? names.reduce(text) { $0.replacing($1.whole, with: $1.short) }
     }
@@ -40,7 +40,7 @@ package struct ShortNames: Hashable, Sendable {
         return String(host.prefix { $0 != "." })
     }
 
-    /// Leaves out the words with which all names begin and end.
+    /// Removes the leading and trailing words that all names have in common.
     private static func differences(of names: [String]) -> [String] {
         let split = names.map(words)
         guard let first = split.first, let fewest = split.map(\.count).min(), fewest > 0 else { return names }
@@ -56,7 +56,7 @@ package struct ShortNames: Hashable, Sendable {
         return Set(short).count == names.count ? short : names
     }
 
-    /// Each word keeps the separator after it.
+    /// Splits a name into words, each of which includes the separator that follows it.
     private static func words(of name: String) -> [Substring] {
         var words: [Substring] = []
         var rest = name[...]

@@ -2,9 +2,9 @@ package import WarrenManagementModel
 
 /// Whether a majority of the nodes is up, and which queues one more failure would stop.
 package struct StillSafe: Sendable {
-    /// Nodes that serve.
+    /// The number of nodes that serve clients.
     package let up: Int
-    /// All nodes.
+    /// The number of nodes in the cluster.
     package let total: Int
     /// Queues that cannot serve clients: their only node, or too many of their members, are down.
     private var stopped: [String] = []
@@ -14,9 +14,9 @@ package struct StillSafe: Sendable {
     private var next: [String] = []
     /// Queues without replicas, each with its node.
     private var alone: [(queue: String, node: String)] = []
-    /// Streams with several replicas, of which no answer shows that they have caught up.
+    /// Streams with several replicas. No response shows whether those replicas have caught up.
     private var streams: [String] = []
-    /// Queues with a member that the last list has as offline, although its node runs.
+    /// Queues with a member that was last listed as offline although its node is running.
     private var withOfflineMember: [String] = []
     private let cluster: Cluster
     /// Whether the location of every queue on the broker is known.
@@ -53,7 +53,8 @@ package struct StillSafe: Sendable {
         }
     }
 
-    /// A list is some seconds old. It can raise a doubt, but only the states of the nodes show that a queue has stopped.
+    /// Adds a queue that is known only from the list of queues. That list is some seconds old, so an offline member in
+    /// it only raises a doubt. The states of the nodes decide whether the queue has stopped.
     private mutating func add(unwatched queue: QueueLeadership) {
         // Once all nodes are known, a member on any other node is gone.
         let knowsAllNodes = cluster.hasAllNodes && total > 0
@@ -115,10 +116,10 @@ package struct StillSafe: Sendable {
             : "Only rabbitmq-streams stream_status shows whether the replicas of \(streams.listed) have caught up."
     }
 
-    /// The whole text.
+    /// The full assessment to display, including the node count and the affected queues.
     package var sentence: String { text(isFull: true) }
 
-    /// The text without the number of nodes, and without queues that are stopped or have no replicas.
+    /// Like ``sentence``, but without the node count and without the queues that are stopped or have no replicas.
     package var shortSentence: String { text(isFull: false) }
 
     private func text(isFull: Bool) -> String {
@@ -129,7 +130,8 @@ package struct StillSafe: Sendable {
             return "Single node: all queues stop while it is down. A cluster of three survives one failure."
         }
         guard hasMajority else {
-            // A queue with all its members on the nodes that are left goes on.
+            // Name the stopped queues if others still work, as a queue does whose members are all on the remaining
+            // nodes.
             let subject = inMinority.isEmpty || next.isEmpty ? "quorum queues" : inMinority.listed
             return
                 "\(up) of \(total) is not a majority: \(subject) and declarations are stopped; confirmed messages are kept."

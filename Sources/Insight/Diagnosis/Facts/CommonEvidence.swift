@@ -3,13 +3,14 @@ import WarrenManagementModel
 
 /// What becomes of a message that a queue dead-letters.
 enum DeadLetterFate: Hashable, Sendable {
-    /// The names may be missing if the route is not known.
+    /// The message is kept in these queues. The list may be empty if the route is not known.
     case kept(in: [String])
     case noExchange
-    /// The policy that names the exchange is outranked by another.
+    /// The policy that sets the dead-letter exchange does not apply, because another policy has a higher priority.
     case displaced(policy: String)
     case missingExchange(String)
-    /// `key` is nil if the messages keep keys that are not known.
+    /// The exchange has no matching binding. `key` is nil if the messages keep their original routing keys, which are
+    /// not known.
     case noRoute(exchange: String, key: String?)
 
     var isLost: Bool { if case .kept = self { false } else { true } }
@@ -20,7 +21,7 @@ enum DeadLetterFate: Hashable, Sendable {
     /// Whether a dead-letter exchange is configured but does not work.
     var isBroken: Bool { isLost && self != .noExchange }
 
-    /// The exchange, as an object of a problem in this virtual host.
+    /// The objects to link to a problem: the queues that keep the messages, or the exchange at which they are lost.
     func objects(in vhost: String) -> [BrokerObject] {
         switch self {
         case .kept(let queues): queues.map { BrokerObject(.queue, $0, in: vhost) }
@@ -96,10 +97,10 @@ extension Double {
     /// Rates below this are shown per minute.
     private static let minRatePerSecond = 0.1
 
-    /// These seconds in whole units: "45s", "12m".
+    /// Formats this number of seconds in whole units: "45s", "12m".
     var asAge: String { Figures.wholeAge(.seconds(Swift.max(0, Swift.min(Self.maxAgeSeconds, self + 0.5)))) }
 
-    /// These seconds as the period of a rate: "3m average".
+    /// Formats this number of seconds as the period over which a rate is averaged: "3m average".
     var asAverage: String { "\(asAge) average" }
 
     /// This growth per second, formatted as whole messages per minute without a unit: "+30", "-1.2k", "0".
@@ -112,7 +113,7 @@ extension Double {
     /// This rate of messages: "2.5 messages/s".
     var messagesPerSecond: String { perSecond.replacing("/", with: " messages/") }
 
-    /// This rate with its unit: "2.5/s", or "3/min" if that would be less than 0.1.
+    /// Formats this rate with its unit: "2.5/s", or "3/min" if the rate is below 0.1 per second.
     var perSecond: String {
         guard self > 0, self < Self.minRatePerSecond else { return "\(Figures.rate(self))/s" }
         return "\(Figures.rate(Swift.max(0.1, self * 60)))/min"

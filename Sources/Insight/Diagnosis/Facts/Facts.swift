@@ -1,7 +1,8 @@
 import WarrenManagementModel
 import WarrenTopology
 
-/// What the rules see: the observations at one moment, and what follows from them. Each conclusion is drawn at most once.
+/// The input of the rules: the observations at one moment, and the values derived from them. Derived values are cached,
+/// so that the rules can share them.
 final class Facts {
     /// The figures in one response can be this many statistics intervals apart. RabbitMQ's are 3 to 10 s old.
     private static let lagIntervals = 2.0
@@ -42,7 +43,8 @@ final class Facts {
     /// How far apart in time the figures of one answer may be.
     var lag: Seconds { max(Self.minLag, Self.lagIntervals * (observed.broker?.statisticsInterval ?? 0)) }
 
-    /// The shortest time over which two figures of different moments can be compared: one lag at each end.
+    /// The shortest window over which two separately sampled figures can be compared. It allows for one ``lag`` at each
+    /// end.
     var comparableTime: Seconds { 2 * lag }
 
     /// Scales a time that was chosen for the default patience to the patience in use.
@@ -56,7 +58,8 @@ final class Facts {
     /// Whether the broker counts publishes and deliveries at all.
     var hasCounters: Bool { observed.overview?.statisticsDisabled != true && observed.overview?.ratesMode != "none" }
 
-    /// The problem that a rule has found before. A rule may demand less to keep it open, so that it does not flap.
+    /// The open problem of this kind and subject, if any. A rule may use a lower threshold for a problem that is
+    /// already open, so that the problem does not flap.
     func problem(_ kind: Problem.Kind, of subject: BrokerObject) -> Problem? {
         open[Problem.Key(kind: kind, subject: subject)]
     }
@@ -70,25 +73,26 @@ final class Facts {
     /// The warnings and critical problems that their rules have found within the ``clearingTime``.
     var recentAlarms: [Problem] { open.values.filter { $0.severity > .info && now - $0.seenAt <= clearingTime } }
 
-    /// For how long no node has left or joined. A node takes its clients' share of each counter with it, so the counters of a
-    /// queue do not add up across such an event.
+    /// The time since a node last left or joined. When a node leaves, its clients' share of each counter disappears, so
+    /// a queue's counters cannot be compared across such an event.
     var stableFor: Seconds {
         observed.nodesChangedAt.map { max(0, now - $0 - Timeline<StatsSample>.cacheAge) } ?? .infinity
     }
 
-    /// For how long the broker has been read.
+    /// The time since the first reading.
     var watched: Seconds { now - (observed.startedAt ?? now) }
 
+    /// The objects that are involved in an open warning or critical problem.
     lazy var troubled = Set(open.values.filter { $0.severity > .info }.flatMap(\.objects))
 
     /// The queues that belong to a leak. Reading them one by one would add nothing to that problem.
     lazy var leaked = Set(open.values.filter { $0.kind == .queueLeak }.flatMap(\.objects))
 
-    /// Whether a list was read, and its last reading did not fail.
+    /// Whether a list has been read, and the last attempt to read it succeeded.
     func has(_ source: Source) -> Bool { observed.readAt[source] != nil && observed.failures[source] == nil }
 
-    /// Whether every list that a rule needs has arrived at least once. A queue's role depends on its bindings and
-    /// consumers. Without those lists, a dead-letter queue would look abandoned.
+    /// Whether every list that a rule needs has arrived at least once. A rule about queues also waits for lists such as
+    /// the bindings and consumers, because without them a dead-letter queue would look abandoned.
     func canApply(_ kind: Problem.Kind) -> Bool {
         guard findsCauses || kind.rule.layer != .cause else { return false }
         guard !kind.isOfCluster, kind != .queueDown else { return true }
@@ -129,6 +133,7 @@ final class Facts {
             bindings: observed.bindings,
             policies: PolicyIndex(observed.policies, on: observed.capabilities)) : nil
 
+    /// For each queue, the queues that dead-letter into it.
     lazy var deadLetterSources: [QueueID: [QueueFacts]] = {
         let ids = observed.queues.records.filter { $0.value.rules?.deadLetterExchange != nil }.keys
         return ids.sorted().compactMap(queue).reduce(into: [:]) { found, source in
@@ -175,7 +180,8 @@ final class Facts {
     }
 
     /// The virtual hosts whose unroutable messages may be direct replies. Before 4.2, RabbitMQ counts every reply to
-    /// `amq.rabbitmq.reply-to` as dropped (findings/direct-replies-count-as-dropped.sh). A client that replies also consumes.
+    /// `amq.rabbitmq.reply-to` as dropped (findings/direct-replies-count-as-dropped.sh). A client that replies also
+    /// consumes requests, so only drops on connections with a consumer count.
     lazy var vhostsWithReplies: Set<ExactName> = {
         guard observed.broker?.isRabbitMQ == true, !observed.capabilities.isAtLeast(4, 2) else { return [] }
         let channels = observed.channels.values
@@ -198,7 +204,7 @@ final class Facts {
             }
         }
 
-    /// Nil for a consumer inside the broker.
+    /// The client that owns a channel; nil for a consumer that runs inside the broker.
     func client(of details: ChannelDetails?, in vhost: String?) -> Client? {
         guard let details, let name = details.connectionName ?? details.name else { return nil }
         var client =
@@ -222,7 +228,8 @@ final class Facts {
         let short = counter.span >= lag && counter.span < periods.recent ? [counter.span] : []
         for window in short + periods.all {
             guard counter.rises(over: window), counter.change(over: window) > slack(window) else { continue }
-            // The long periods still include a loss that has ended, and jitter there can look like a continued rise.
+            // A long window can include a rise that has ended, and jitter can make that rise seem to continue. So the
+            // second half of the window must show the rise too.
             let half = window / 2
             guard window < periods.trend || counter.change(over: half) > slack(half) / 2 else { continue }
             let rate = counter.rate(over: window)

@@ -4,19 +4,20 @@ import WarrenManagementModel
 extension Timeline<StatsSample> {
     /// For how long a message has been held while none was acknowledged.
     ///
-    /// Of n unacknowledged messages, the oldest is at least as old as the n-th last delivery. So a consumer that rejects
-    /// everything holds nothing for long, although it never acknowledges.
+    /// If n messages are unacknowledged, the oldest has been held at least since the n-th most recent delivery. So a
+    /// consumer that rejects everything does not count as stalled, although it never acknowledges.
     var stalledFor: Seconds {
         guard let last else { return 0 }
         return duration { $0.unacked > 0 && $0.settled == last.settled && $0.delivered > last.delivered - last.unacked }
     }
 
-    /// How long messages have usually been held without an acknowledgement, and were then acknowledged after all.
+    /// How long consumers have usually held messages before the next acknowledgement arrived.
     var usualHold: Seconds { map { $0.unacked > 0 ? $0.settled : -1 }.usualPause { $0 >= 0 } }
 }
 
 extension QueueFacts {
-    /// The answer to an MQTT ping has two bytes, and every message has more than this many.
+    /// A lower bound for the size of an MQTT message, in bytes. It tells messages from ping responses, which have two
+    /// bytes.
     private static let minMQTTMessageSize = 8
 
     /// A consumer that has held messages for a while.
@@ -29,21 +30,24 @@ extension QueueFacts {
     /// The consumers that hold messages and acknowledge none, the longest stall first.
     var stalls: [Stall] {
         guard latest.unacked > 0, hasConsumers, facts.hasCounters, isServing else { return [] }
-        let ofAll = isCounted ? history.stalledFor : 0
+        let queueStall = isCounted ? history.stalledFor : 0
         return consumers.filter(\.info.isCounted).compactMap { consumer in
-            // A channel may have consumers of other queues too, and its figures are those of them all.
-            let ofChannel = consumer.channel?.last?.unacked
+            // A channel's figures cover all its consumers, including those of other queues. So its stall time is used
+            // only if this is its only consumer.
+            let channelUnacked = consumer.channel?.last?.unacked
             let isAlone =
                 consumer.info.channelDetails?.name.flatMap { facts.observed.channels[$0]?.info.consumerCount } == 1
-            let own = isAlone ? consumer.channel?.stalledFor ?? 0 : 0
-            let seconds = max(ofChannel == 0 ? 0 : ofAll, min(own, history.duration { $0.unacked > 0 } + facts.lag))
+            let channelStall = isAlone ? consumer.channel?.stalledFor ?? 0 : 0
+            let seconds = max(
+                channelUnacked == 0 ? 0 : queueStall,
+                min(channelStall, history.duration { $0.unacked > 0 } + facts.lag))
             // The consumer cannot hold more than its channel, its queue or its prefetch allows.
-            let held = min(ofChannel ?? .max, latest.unacked, consumer.prefetch ?? .max)
+            let held = min(channelUnacked ?? .max, latest.unacked, consumer.prefetch ?? .max)
             return seconds > 0 ? Stall(consumer: consumer, held: held, seconds: seconds) : nil
         }.sorted { $0.seconds > $1.seconds }
     }
 
-    /// The stalls of consumers whose messages no counter includes: links of AMQP 1.0, and MQTT clients.
+    /// The stalls of AMQP 1.0 links and MQTT clients, whose deliveries the broker's counters do not include.
     var uncountedStalls: [(client: Client, held: Int, seconds: Seconds)] {
         guard latest.unacked > 0 else { return [] }
         let levels = min(total.notFallenFor, history.map(\.unacked).unchangedFor)
@@ -60,7 +64,8 @@ extension QueueFacts {
         return links + devices
     }
 
-    /// For how long a figure has been unchanged. If it has never changed, the result is at least `past`.
+    /// For how long a figure has been unchanged. If it was never seen to change, it may have been unchanged for longer
+    /// than it was observed, so the result is at least the estimate `past`.
     func quietTime<Value>(of figure: Timeline<Value>, or past: Seconds) -> Seconds {
         figure.rows.count == 1 && figure.span >= facts.lag ? max(figure.span, past) : figure.unchangedFor
     }

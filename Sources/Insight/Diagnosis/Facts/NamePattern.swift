@@ -5,7 +5,8 @@ struct NamePattern {
     let isRandom: Bool
 
     private static let serverNamed = "amq.gen-"
-    /// Generated parts of this many characters in all are random. A shorter number may have been chosen.
+    /// A name counts as random if its generated parts total at least this many characters. A person may have chosen a
+    /// shorter number.
     private static let minRandomLength = 8
     private static let wildcard = UInt8(ascii: "*")
 
@@ -24,7 +25,7 @@ struct NamePattern {
             let hasDigit = word.contains(where: \.isDigit)
             if hasDigit { generatedLength += word.count }
             if followsWildcard, hasDigit || Self.mayBeGroupOfUUID(word) {
-                // Several generated words in a row are one part, so the separator between them goes.
+                // Consecutive generated words share one wildcard, so remove the separator between them.
                 pattern.removeLast()
             } else {
                 pattern += hasDigit ? [Self.wildcard] : Array(word)
@@ -35,7 +36,7 @@ struct NamePattern {
         isRandom = generatedLength >= Self.minRandomLength
     }
 
-    /// A group of four hexadecimal digits can consist of letters alone.
+    /// Whether a word could be a four-digit group of a UUID. Such a group can consist of letters alone.
     private static func mayBeGroupOfUUID(_ word: some Collection<UInt8>) -> Bool {
         word.count == 4 && word.allSatisfy { Character(Unicode.Scalar($0)).isHexDigit }
     }

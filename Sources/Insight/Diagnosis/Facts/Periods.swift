@@ -1,5 +1,5 @@
-/// The lengths of time over which the rules look at a figure. They scale with the patience, and the comments give their
-/// values for the default patience of a minute.
+/// The lengths of time over which the rules look at a figure. They scale with the patience (see
+/// ``Diagnosis/init(patience:wallClock:)``). The comments give their values for the default patience of a minute.
 struct Periods {
     /// 30 s: the shortest time that covers several of the broker's samples.
     let recent: Seconds
@@ -24,7 +24,7 @@ struct Periods {
     var forTrends: [Seconds] { [trend, long, history] }
 }
 
-/// How a wait compares with what an application usually does.
+/// The factors by which a wait must exceed an application's usual behaviour before it counts as a problem.
 enum Habit {
     /// A job may take this many times as long as the longest earlier one, because the times of jobs vary widely.
     static let jobMargin = 3.0

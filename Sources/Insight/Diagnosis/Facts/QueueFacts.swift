@@ -30,18 +30,19 @@ final class QueueFacts {
 
     /// Dead letters are followed to at most this many queues.
     private static let maxTargets = 16
-    /// Browsing a queue by hand ends with one empty `basic.get`. More series of empty gets than this indicate a
-    /// program.
+    /// The number of series of empty `basic.get` calls that a person may cause, because browsing a queue ends with an
+    /// empty get. More series than this indicate an application that polls.
     private static let maxManualPolls = 2
     /// Two queues get the same messages if their publish rates, sampled at different moments, have at least this ratio.
     private static let sameTrafficShare = 0.6
     /// Two counters can differ by this many messages only because each is rounded to its own sample.
     private static let roundingSlack = 2
-    /// One in 200 deliveries, plus a few more, may be requeued without being counted, as when a consumer restarts.
+    /// The tolerance for deliveries that seem to be discarded: one in 200, plus 3. Some deliveries are requeued without
+    /// being counted, as when a consumer restarts.
     private static let discardNoise = (deliveries: 200, always: 3)
-    /// A queue is full at these shares of its limits, because a consumer may just have taken some messages.
+    /// A queue counts as full from these shares of its limits, because a consumer may just have taken some messages.
     private static let fullShare = (ofMessages: 0.95, ofBytes: 0.9)
-    /// A quorum queue counts the messages without a priority at this level (RabbitMQ 4.3).
+    /// The priority that a quorum queue reports for messages that have none (RabbitMQ 4.3).
     private static let defaultPriority = "4"
 
     let id: QueueID
@@ -96,18 +97,19 @@ final class QueueFacts {
     /// For how long the oldest of its consumers has been connected; infinite if that is not known.
     var consumedFor: Seconds {
         guard let listed = record.consumers, hasConsumers, facts.has(.connections) else { return .infinity }
-        // A local shovel has no connection.
+        // A local shovel has no connection, so its age is unknown.
         if facts.observed.shovels.values.contains(where: { $0.mayConsume(id) }) { return .infinity }
-        // The list of consumers does not name the connection of an AMQP 1.0 link.
+        // Add the AMQP 1.0 links separately, because the list of consumers does not name their connections.
         let clients =
             listed.compactMap { facts.client(of: $0.channelDetails, in: id.vhost) }
             + (facts.consumingLinks[id] ?? []).map(\.client)
-        // A client that has just left has no connection either.
+        // Skip a client that has just disconnected and is no longer among the connections.
         let connections = clients.compactMap { facts.observed.connections[$0.connection] }
         return connections.map { facts.age(of: $0.info) ?? .infinity }.max() ?? 0
     }
 
-    /// For how long all of its deliveries have been counted; 0 if some are not, or if that is not known.
+    /// For how long the broker's counters have included all deliveries of the queue; 0 if they miss some, or if that is
+    /// not known.
     var countedFor: Seconds {
         guard facts.hasCounters, !hasConsumers || record.consumers?.isEmpty == false else { return 0 }
         guard record.consumers?.allSatisfy(\.isCounted) != false else { return 0 }
@@ -164,14 +166,16 @@ final class QueueFacts {
 
     private lazy var isDelay: Bool = {
         guard rules.deadLetterExchange != nil, !hasConsumers else { return false }
-        // Its messages may have been moved away once, which the broker counts as consuming.
+        // Ignore past acknowledgements here and check only for a consumer. Someone may once have moved the messages out
+        // of the queue, which the broker counts as consuming.
         if Purpose.delayQueue.matches(id.name) && !Purpose.errorQueue.matches(id.name) {
             return record.consumedAt == nil
         }
         if wasConsumed { return false }
         let feedsErrorQueue = deadLetterTargets.contains { !$0.hasConsumers && Purpose.errorQueue.matches($0.id.name) }
         if feedsErrorQueue { return false }
-        // Without a TTL of its own, only messages with an expiration leave it.
+        // If the queue has no TTL and no length limit, messages that leave it undelivered must have their own
+        // expiration.
         let messagesExpire = latest.unread > 0 && !rules.limitsLength
         return rules.messageTTL != nil || messagesExpire || deadLetterTargets.contains(where: \.hasConsumers)
     }()
@@ -208,7 +212,8 @@ final class QueueFacts {
 
     // MARK: Dead letters
 
-    /// Nil if they are not known, as for a queue that is newer than the list of bindings.
+    /// The routes of the queue's dead letters; nil if the routes are not known, as for a queue that is newer than the
+    /// list of bindings.
     private lazy var deadLetterRoutes: [DeadLetterRoute]? = rules.deadLetterExchange.flatMap { exchange in
         facts.routing?.deadLetterRoutes(of: id, exchange: exchange, key: rules.deadLetterKey, limit: Self.maxTargets)
     }
@@ -216,8 +221,8 @@ final class QueueFacts {
     /// The queues that get its dead letters.
     var deadLetterTargets: [QueueFacts] { targetIDs.compactMap(facts.queue) }
 
-    /// If the routing keys are not known, an exchange that also feeds this queue could route anywhere. In that case
-    /// only the certain routes count.
+    /// The IDs of ``deadLetterTargets``. If the routing keys are not known, an exchange that also feeds this queue
+    /// could route anywhere. In that case only the certain routes count.
     private lazy var targetIDs: [QueueID] = {
         let names = (deadLetterRoutes ?? []).flatMap { each in
             each.route.queues.contains(id.name.exact)
@@ -245,7 +250,8 @@ final class QueueFacts {
         guard let exchange = rules.deadLetterExchange else {
             return displacedPolicy.map(DeadLetterFate.displaced) ?? .noExchange
         }
-        // Such a queue keeps its dead letters until they can be routed.
+        // With at-least-once dead-lettering, a queue keeps its dead letters until they can be routed. Also assume that
+        // they are kept if the routes are unknown or out of date.
         guard !(rules.wantsAtLeastOnce && rules.refusesWhenFull), let routing = facts.routing,
             let routes = deadLetterRoutes,
             !isNewerThanRouting
@@ -289,7 +295,8 @@ final class QueueFacts {
             return 2 * mostHeld + noise
         }
         guard let found, found.window <= soundFor else { return nil }
-        // A message that was put back counts as redelivered only with its next delivery. Until then it is still there.
+        // A requeued message looks discarded until its next delivery. If the queue has had a backlog, such messages may
+        // still be waiting, so check that messages have really left the queue.
         let gone = history.map { $0.published - $0.settled - $0.total }
         let mayRequeue = ready.duration { $0 > 0 } >= found.window
         return mayRequeue && gone.rate(over: found.window) < found.rate / 2 ? nil : found.rate

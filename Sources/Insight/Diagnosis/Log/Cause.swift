@@ -44,21 +44,22 @@ package struct Remedy: Sendable, Codable {
     init(_ text: String) { self.init(nil, text) }
 }
 
-/// A kind of problem. The type detects the problem, and an instance holds its evidence.
+/// The rule for one kind of problem. Its static members detect the problem, and an instance holds the evidence.
 ///
 /// Each rule has a file in `States`, `Symptoms` or `Causes`, and a case in ``Problem/Kind``.
 protocol ProblemRule: Cause {
     static var kind: Problem.Kind { get }
     static var layer: Layer { get }
-    /// The lists without which it can neither find a problem nor know that one has ended.
+    /// The lists that the rule needs, both to find a problem and to know that the problem has ended.
     static var needs: [Source] { get }
-    /// The kinds of problems that this one explains if the two share an object. A node's problem explains them on any
-    /// object, unless they started earlier.
+    /// The kinds of problems that count as effects of this problem if they share an object with it. A problem of a node
+    /// needs no shared object, but explains only problems that did not start before it.
     static var explains: Set<Problem.Kind> { get }
 
     static func find(in facts: Facts) -> [Detection]
 
-    /// The objects that may have this problem, but for which the broker keeps no samples that would decide it.
+    /// The objects that may have this problem, but need more readings because the broker keeps no history that would
+    /// decide it.
     static func doubts(in facts: Facts) -> [Doubt]
 }
 
@@ -91,7 +92,8 @@ struct Detection {
     let cause: any Cause
     let lasted: Seconds
     let chart: (figure: Chart.Figure, timeline: Timeline<Int>)?
-    /// Nil if the log should work this out from the times of the evidence.
+    /// Whether `lasted` reaches back to the real beginning of the problem. If nil, the log works this out from the
+    /// times of the evidence.
     var isBeginKnown: Bool?
 }
 

@@ -1,12 +1,14 @@
 /// An object that looks suspicious to a rule, which needs more readings of some lists to decide.
 ///
-/// On a busy broker a list may be read only once a minute. A list in doubt is read more often, a check waits for its second
-/// reading, and an object that is still in doubt at the end is named as not checked.
+/// On a busy broker a list may be read only once a minute. The lists that a doubt names are read more often, and
+/// `warren check` waits for their second reading. An object that is still in doubt at the end is reported as not
+/// checked.
 struct Doubt {
     let subject: BrokerObject
     let lists: [Source]
 
-    /// Only a diagnosis that has just started has doubts. Later, it has seen every problem from its beginning.
+    /// The doubts of all rules. There are doubts only shortly after the start, because later the diagnosis has enough
+    /// history of its own.
     static func all(_ facts: Facts) -> [Doubt] {
         guard facts.watched < facts.periods.trend else { return [] }
         return Problem.Kind.allCases.filter(facts.canApply).flatMap { kind in

@@ -19,7 +19,7 @@ package enum Gap: Hashable, Sendable, Codable {
     case alarmsUnknown
     /// No recent answer tells the state of these nodes.
     case nodesUnknown([String])
-    /// The broker waits for a node, and does not say for which.
+    /// The links between the nodes are in doubt, because the broker is waiting for a node that it does not name.
     case linksUnknown
     case statisticsOff
     /// The user has no permission in these virtual hosts.
@@ -39,10 +39,10 @@ package enum Gap: Hashable, Sendable, Codable {
     case countersUnsettled(Queues)
     /// The default exchange counts messages as dropped that may be direct replies.
     case directReplies(vhosts: [String])
-    /// Only the definitions of these running shovels say where they publish, and the user may not read those.
+    /// The destinations of these running shovels are unknown, because the user may not read the shovels' definitions.
     case shovelTargetsUnknown([ObjectID])
 
-    /// Whether it closes as soon as the broker has answered.
+    /// Whether the gap is temporary, and goes away as soon as the broker has answered.
     package var isInProgress: Bool {
         switch self {
         case .notRead, .suspectsUnread, .clientsUnread, .overdue: true

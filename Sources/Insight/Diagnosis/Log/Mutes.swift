@@ -6,14 +6,14 @@ package struct Mutes: Hashable, Sendable, Codable {
         package let key: Problem.Key
         /// Seconds since 1970; nil if the mute never expires.
         package let until: Seconds?
-        /// How bad the problem was.
+        /// The problem's severity and size when it was muted.
         let severity: Problem.Severity
         let size: Double
     }
 
     /// A problem has become worse if its size has grown by this factor.
     private static let worsening = 3.0
-    /// A problem without a size counts as this large, so that it has not become worse at once.
+    /// The minimum size assumed for a muted problem. Without it, a problem of size 0 would immediately count as worse.
     private static let minSize = 0.1
 
     /// At most one mute for each key. Some may have expired.

@@ -125,7 +125,7 @@ package struct Chart: Sendable {
         end = timeline.end
     }
 
-    /// Makes a queue's newest sample the last value.
+    /// Replaces the last value with the queue's newest count, so that the chart agrees with the screen.
     mutating func end(with backlog: Backlog) {
         let newest: [Figure: Int?] = [.ready: backlog.ready, .unacked: backlog.unacknowledged]
         if case let count?? = newest[figure], !values.isEmpty { values[values.count - 1] = Double(count) }
@@ -153,7 +153,7 @@ package struct BrokerObject: Hashable, Sendable, Codable {
         self.name = name
     }
 
-    /// The subject of a problem that no single object has.
+    /// The subject of a problem that concerns the whole broker rather than one object.
     package static let broker = BrokerObject(.broker, "broker")
     /// A queue or a stream.
     package static func queue(_ id: QueueID) -> BrokerObject { BrokerObject(.queue, id.name, in: id.vhost) }

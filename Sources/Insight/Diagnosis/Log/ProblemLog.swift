@@ -17,7 +17,8 @@ package struct ProblemLog: Sendable, Codable {
     package private(set) var uncounted: [QueueID: UncountedTraffic] = [:]
     /// The protocols of connected clients whose messages are missing from the broker's totals.
     package private(set) var uncountedProtocols: [String] = []
-    /// Whether everything that the broker can report immediately has been read or refused.
+    /// Whether the first round of reading is complete: every list, and every queue that looked suspicious, has been
+    /// read or refused.
     package private(set) var hasLooked = false
     /// Changes whenever any other property may have changed.
     package private(set) var revision = 0
@@ -45,12 +46,12 @@ package struct ProblemLog: Sendable, Codable {
         open = detections.uniqued(on: \.key).map { detection in
             Problem(detection, continuing: before.removeValue(forKey: detection.key), facts)
         }
-        let subjects = Set(open.filter { $0.foundAt == now && $0.severity > .info }.map(\.subject))
+        let newSubjects = Set(open.filter { $0.foundAt == now && $0.severity > .info }.map(\.subject))
         // A problem of the whole broker is superseded once the object at fault is found.
-        let kinds = Set(open.filter { $0.foundAt == now }.map(\.kind))
+        let newKinds = Set(open.filter { $0.foundAt == now }.map(\.kind))
         for var problem in before.values.sorted(by: { ($0.foundAt, $0.subject.id) < ($1.foundAt, $1.subject.id) }) {
             problem.isSuperseded =
-                problem.subject == .broker ? kinds.contains(problem.kind) : subjects.contains(problem.subject)
+                problem.subject == .broker ? newKinds.contains(problem.kind) : newSubjects.contains(problem.subject)
             guard problem.isSuperseded || hasEnded(problem, facts) else {
                 problem.freshness = problem.kind.isOfCluster ? .stale : .clearing
                 open.append(problem)
@@ -81,8 +82,8 @@ package struct ProblemLog: Sendable, Codable {
         }
     }
 
-    /// A problem that its rule no longer finds has ended once newer readings have not shown it for a while. Without
-    /// newer readings nothing is known, so it stays open.
+    /// Whether a problem that its rule no longer finds has ended. It has ended once newer readings have not shown it
+    /// for a while. Without newer readings nothing is known, so it stays open.
     private func hasEnded(_ problem: Problem, _ facts: Facts) -> Bool {
         let observed = facts.observed
         if problem.subject.type == .node,
@@ -93,13 +94,15 @@ package struct ProblemLog: Sendable, Codable {
         if problem.kind.isOfCluster { return problem.kind == .brokerUnreachable || observed.contactFailure == nil }
         if problem.subject.type == .queue, observed.queues[problem.subject.id] == nil { return true }
         if problem.severity == .info { return true }
-        // The state of a queue and the figures of a node are reported, not inferred.
+        // A queue's state and a node's figures are reported rather than inferred, so their problems need no clearing
+        // time.
         let quiet = problem.kind == .queueDown || problem.subject.type == .node ? 0 : facts.clearingTime
         return problem.kind.rule.needs.allSatisfy { observed.readAt[$0] ?? 0 > problem.seenAt }
             && facts.now > problem.seenAt + quiet
     }
 
-    /// Gives each problem the first cause that explains it, or that cause's own cause.
+    /// Sets each problem's parent to the first problem that explains it. If that problem has a parent itself, that
+    /// parent is used.
     private mutating func link(slack: Seconds) {
         var byObject: [BrokerObject: [Int]] = [:]
         var ofCluster: [Int] = []
@@ -126,7 +129,7 @@ extension Problem {
     }
 
     fileprivate init(_ detection: Detection, continuing old: Problem?, _ facts: Facts) {
-        // A note that turns into an alarm counts as a new problem.
+        // A problem whose severity rises above `info` counts as a new problem.
         let old = old?.severity == .info && detection.severity > .info ? nil : old
         let begin = facts.now - detection.lasted
         // The beginning is known only if the evidence reaches back to before it.

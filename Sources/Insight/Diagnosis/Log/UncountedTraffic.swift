@@ -83,7 +83,7 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
     }
 
     private static func rate(of link: Timeline<Link>, _ facts: Facts) -> Rate {
-        // The count is a serial number that wraps around at 2³².
+        // Clamp the rate at 0, because the delivery count wraps around at 2³².
         link.span > 0 ? .measured(max(0, link.map(\.deliveryCount).rate(over: facts.lag))) : .unknown
     }
 }

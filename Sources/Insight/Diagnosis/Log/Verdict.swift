@@ -38,7 +38,7 @@ package struct Verdict: Sendable {
 
     /// The warnings and critical problems: those of the cluster first, and then the worst.
     package let alarms: [Line]
-    /// The problems that are only information.
+    /// The problems with the severity `info`.
     package let notes: [Line]
     /// The muted problems of every severity.
     package let muted: [Line]
@@ -66,7 +66,7 @@ package struct Verdict: Sendable {
 }
 
 extension Problem {
-    /// Whether it has an object in a virtual host, or belongs to none.
+    /// Whether the problem involves an object in this virtual host, or is not specific to any virtual host.
     package func concerns(vhost: String) -> Bool {
         let vhosts = objects.map { $0.type == .vhost ? $0.name : $0.vhost }.filter { !$0.isEmpty }
         return vhosts.isEmpty || vhosts.contains { $0.exact == vhost.exact }

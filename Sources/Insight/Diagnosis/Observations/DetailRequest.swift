@@ -2,7 +2,8 @@ import WarrenBasics
 package import WarrenManagementModel
 import WarrenTopology
 
-/// A question that the regular readings of the lists do not answer.
+/// A request about a single object, for data that the regular lists do not have. An object's "past" is the history of
+/// samples that the broker keeps for it.
 package enum DetailRequest: Hashable, Sendable, Codable {
     /// The queue with its consumers and its past.
     case queue(QueueID)
@@ -22,7 +23,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         enum Rank: Comparable {
             /// Consumers hold messages, and may be stuck.
             case holding
-            /// It has a problem, or it has messages and the list has all queues.
+            /// The queue has a problem. If the broker's queues are listed with full statistics, any queue with messages
+            /// has at least this rank.
             case troubled
             /// Its counts are suspicious, but less so than those above.
             case doubtful
@@ -48,7 +50,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         var dueAt = -Seconds.infinity
     }
 
-    /// Whether it is asked again and again, to follow a client over time.
+    /// Whether the request is sent repeatedly, to follow a client or a node over time.
     package var isRepeated: Bool {
         switch self {
         case .queue, .channelPast, .vhostPast, .nodePast: false
@@ -56,16 +58,16 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         }
     }
 
-    /// Two looks at a client that are closer than this would show the same.
+    /// The minimum time between two requests about one client. More frequent requests would return the same data.
     private static let lookSpacing: Seconds = 2.5
-    /// This many looks at a user's connections show whether any of them are short-lived.
+    /// How many readings of a user's connections it takes to show whether any of them are short-lived.
     private static let minLooks = 3
-    /// If some are, this many looks show whether that happens regularly.
+    /// How many readings it takes to show whether a user opens short-lived connections regularly.
     private static let decisiveLooks = 6
     /// Of the clients that have been judged already, at most this many are asked about again at a time.
     private static let maxFollowedClients = 50
-    /// On a screened broker, a queue with a problem and changing counts is read again after this time. Other queues are
-    /// read again after the patience.
+    /// The time after which a queue with a problem and changing counts is read again, if the queues are screened (see
+    /// ``QueueTable/isScreened``). Other queues are read again after the patience.
     private static let rereadPause: Seconds = 15
     /// Consumers that have acknowledged a message within this time are working.
     private static let workingTime: Seconds = 20
@@ -98,8 +100,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         return (ranked + workQueuesOfHeldTasks(facts) + owners(facts)).uniqued(on: \.id)
     }
 
-    /// Tasks that wait in a scheduling queue may be retries. Only their work queue's history shows that, even if it is
-    /// empty.
+    /// The work queues whose scheduling queues hold tasks. Those tasks may be retries, which only the work queue's
+    /// history can show, so the work queue is read even if it is empty.
     private static func workQueuesOfHeldTasks(_ facts: Facts) -> [Suspect] {
         facts.observed.queues.records.compactMap { id, scheduling in
             guard scheduling.latest?.total ?? 0 > 0, let name = FrameworkProfile.workQueue(ofSchedulingQueue: id.name)
@@ -111,8 +113,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         }
     }
 
-    /// Ranks a queue on a broker that lists all queues. Its past is needed once, and only if the local history misses
-    /// part of it.
+    /// Ranks a queue that is listed with its full statistics; nil if it need not be read. Its past is needed only once,
+    /// and only if the local history does not cover that time.
     private static func rank(_ record: QueueRecord, _ facts: Facts) -> Suspect.Rank? {
         guard !record.hasPast, record.history.span < facts.periods.history, let latest = record.latest,
             record.firstSeen < (facts.observed.startedAt ?? 0) + facts.patience
@@ -124,7 +126,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
             ? .idle : nil
     }
 
-    /// Ranks a queue on a screened broker. It is read when its counts look wrong, and again when they change.
+    /// Ranks a queue of which only the counts are listed; nil if it need not be read. The queue is read when its counts
+    /// look wrong, and again when they change.
     private static func rank(screened id: QueueID, _ record: QueueRecord, _ facts: Facts) -> Suspect.Rank? {
         guard let screening = record.screening, let latest = record.latest, !facts.leaked.contains(.queue(id)) else {
             return nil
@@ -159,7 +162,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         return latest.total > 0 && lost <= 0 ? nil : .idle
     }
 
-    /// One exclusive queue with a problem, such as a leak. Only the response for a single queue names its connection.
+    /// At most one exclusive queue that is part of a problem, such as a leak. It is read to find its owner, because
+    /// only the response for a single queue names the connection.
     private static func owners(_ facts: Facts) -> [Suspect] {
         facts.troubled.filter { $0.type == .queue }.compactMap { object in
             let record = facts.observed.queues[object.id]
@@ -177,7 +181,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         }.sorted().map(DetailRequest.channelPast)
     }
 
-    /// The channels that hold messages and have stood still since they were first listed.
+    /// The channels that hold messages and have acknowledged none since they were first listed.
     private static func stalledChannels(_ facts: Facts) -> [String] {
         facts.observed.channels.compactMap { name, channel in
             let history = channel.history
@@ -192,7 +196,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         }
     }
 
-    /// The broker keeps no samples of a connection's channels, and the list of connections may be too costly to read often.
+    /// Requests for the channel counts of connections that may leak channels. The broker keeps no history of this
+    /// count, and the list of all connections may be too costly to read often.
     private static func channelCounts(_ facts: Facts) -> [ClientQuestion] {
         ChannelLeak.connectionsInDoubt(facts).map {
             ClientQuestion(request: .channelCount(connection: $0.info.name), dueAt: $0.channels.end + lookSpacing)

@@ -15,9 +15,9 @@ package struct NodeResources: Hashable, Sendable, Codable {
     }
 
     let name: String
-    /// Milliseconds.
+    /// The node's uptime in milliseconds.
     let uptime: Int?
-    /// Nil where the broker does not report them. The level of the disk is its free space.
+    /// Each is nil if the broker does not report it. For the disk, the level is the free space.
     let memory, disk, descriptors: Gauge?
 
     package init(_ node: NodeInfo) {
@@ -43,6 +43,7 @@ struct NodeRecord: Sendable {
     init(_ resources: NodeResources) { latest = resources }
 
     mutating func record(_ resources: NodeResources, at now: Seconds) {
+        // The node has just restarted, so its earlier history no longer applies.
         if let uptime = resources.uptime, uptime < latest.uptime ?? 0,
             Seconds(milliseconds: uptime) < Timeline<Int>.maxGap
         {
@@ -63,7 +64,7 @@ struct NodeRecord: Sendable {
 }
 
 extension Timeline<Int> {
-    /// Puts the broker's own samples, the newest first, before those that were seen here.
+    /// Inserts the broker's own samples before the locally observed values. `levels` is ordered newest first.
     fileprivate mutating func prepend(levels: [Int], at now: Seconds) {
         let seen = rows
         let step = Seconds(KeptCounters.step)

@@ -14,10 +14,11 @@ struct Observations: Sendable {
     struct Connection: Sendable {
         var info: ConnectionInfo
         var channels = Timeline<Int>()
-        /// When its channels were last counted by a request of its own, and whether the broker has refused that.
+        /// When the channel count was last requested for this connection alone, and whether the broker has refused that
+        /// request.
         var countedAt: Seconds?
         var isCountRefused = false
-        /// The bytes that were sent to a client whose messages are not counted.
+        /// The bytes sent to an MQTT client. They stand in for its deliveries, which the broker does not count.
         var sent = Timeline<Int>()
         /// Its links by their ids, and when they were last asked for.
         var links: [[Int]: Timeline<Link>] = [:]
@@ -58,7 +59,7 @@ struct Observations: Sendable {
     private(set) var channels: [String: Tracked<ChannelInfo>] = [:]
     /// For how long each channel has had publishes that wait for their confirms.
     private(set) var unconfirmed: [String: Timeline<Bool>] = [:]
-    /// Whether each channel was slowed down by flow control, for those that were at one of the last looks.
+    /// The history of flow control for each channel that was in flow control at one of the last two readings.
     private(set) var inFlow: [String: Timeline<Bool>] = [:]
     /// The publishes and acknowledgements in each open transaction.
     private(set) var uncommitted: [String: Timeline<Int>] = [:]
@@ -70,7 +71,7 @@ struct Observations: Sendable {
     private(set) var shovels: [ObjectID: ShovelRecord] = [:]
     private(set) var federationLinks: [[String]: (info: FederationLink, ran: Timeline<Bool>)] = [:]
     private(set) var streamReaders: [[String]: (info: StreamReader, lag: Timeline<Int>, offset: Timeline<Int?>)] = [:]
-    /// Only those with a name, whose messages the broker deduplicates.
+    /// The stream publishers that have a name. The broker deduplicates their messages.
     private(set) var streamPublishers: [[String]: (info: StreamPublisher, confirmed: Timeline<Int>)] = [:]
 
     mutating func record(_ reading: Reading, at now: Seconds) {
@@ -99,7 +100,8 @@ struct Observations: Sendable {
         case .detailFailed(let reason): detailFailure = (reason, now)
         case .alarms(let list): alarmed = list
         case .overview(let overview):
-            // Without statistics the counters were missing, which would look as if they had stood still.
+            // Statistics were just turned back on. Drop the histories, because the missing counters would look as if
+            // they had stood still.
             if self.overview?.statisticsDisabled == true, overview.statisticsDisabled != true {
                 queues.forgetHistories()
             }
@@ -228,7 +230,8 @@ struct Observations: Sendable {
 
     private mutating func record(_ list: [NodeResources], at now: Seconds) {
         Self.replace(&resources, by: list, key: \.name, new: NodeRecord.init) { $0.record($1, at: now) }
-        // The broker's samples reach back before the first reading, and so may the return of a node.
+        // A node may have rejoined before the first reading, but within the time that the broker's samples cover. So
+        // treat the most recent start of a node as the last change.
         guard nodesChangedAt == nil, list.count > 1, let uptime = list.compactMap(\.uptime).min() else { return }
         nodesChangedAt = now - Seconds(milliseconds: uptime)
     }
@@ -245,7 +248,8 @@ struct Observations: Sendable {
         bindings = list
     }
 
-    /// A consumer that misses its heartbeats is gone before that can be diagnosed, so its queue remembers its connection.
+    /// Stores details of a consumer's connection in each queue's record. A connection that misses its heartbeats is
+    /// closed before the problem can be diagnosed, so the details must outlast it.
     private mutating func noteConnections() {
         let connections = connections
         queues.noteConnections { $0.channelDetails?.connectionName.flatMap { connections[$0]?.info } }
@@ -310,7 +314,8 @@ struct Observations: Sendable {
         }
     }
 
-    /// A broker keeps no samples of a channel's unacknowledged messages, so they are derived from its counters.
+    /// Adds the broker's samples to a channel's history. They lack the number of unacknowledged messages, so that is
+    /// derived from the counters.
     private mutating func record(_ past: KeptCounters, ofChannel name: String, at now: Seconds) {
         guard let latest = channels[name]?.history.last else { return }
         let rejected = max(0, latest.delivered - latest.settled - latest.unacked)
@@ -325,7 +330,8 @@ struct Observations: Sendable {
             if info.channels != nil, !hasNewerCount { connection.channels.append(info.channels.asCount, at: now) }
             if info.isMQTT { connection.sent.append((info.sent?.value).asCount, at: now) }
         }
-        // A new connection is missing from the list for its first few seconds.
+        // Keep unlisted MQTT clients for a while, because a new connection is missing from the list for its first few
+        // seconds.
         devices = devices.filter { now - $0.value.connectedAt.end < Timeline<Int>.maxGap }
         for info in list where info.isMQTT {
             guard let name = info.client.given, let connectedAt = info.connectedAt else { continue }
@@ -335,7 +341,8 @@ struct Observations: Sendable {
         let byUser = Dictionary(grouping: list, by: \.user?.exact)
         turnover = turnover.filter { now - $0.value.lookedAt < Timeline<Int>.maxGap || byUser[$0.key] != nil }
         for case (let user?, let own) in byUser {
-            // RabbitMQ lists a connection only after some seconds, so its users are asked for one by one.
+            // RabbitMQ's list misses short-lived connections, so each user's connections are requested separately. Here
+            // the list only supplies client names.
             if broker?.isRabbitMQ == true {
                 turnover[user]?.learnNames(own)
             } else {
@@ -359,7 +366,8 @@ struct ShovelRecord {
         forwarder.isConnected == true && info.vhost != nil && info.definition == nil && info.destination.uri == nil
     }
 
-    /// Without its parameter, only the name of a local shovel's source is known, and not its vhost.
+    /// Whether the shovel may consume from a queue. Without the shovel's definition, the vhost of a local source is
+    /// unknown, so only the queue's name is compared.
     func mayConsume(_ queue: QueueID) -> Bool {
         forwarder.source == nil ? info.source.queue == queue.name : forwarder.consumes(queue)
     }

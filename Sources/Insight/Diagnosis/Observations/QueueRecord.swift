@@ -5,7 +5,7 @@ struct QueueRecord: Sendable {
     /// On a broker with very many queues, these counts decide whether the queue is read individually.
     struct Screening: Sendable {
         var entry: QueueCounts.Entry
-        /// When they last changed, and when its consumers last settled a message.
+        /// When the counts last changed, and when the queue's consumers last settled a message.
         var changedAt: Seconds
         var settledAt: Seconds?
     }
@@ -23,7 +23,7 @@ struct QueueRecord: Sendable {
     private(set) var owner: String?
     private(set) var screening: Screening?
 
-    /// Whether the last list of settings had it as unavailable.
+    /// Whether the queue was unavailable when its settings were last read.
     private(set) var isListedAsDown = false
     /// The ready messages below the highest priority that has any (quorum queues of RabbitMQ 4.3).
     private(set) var outranked = Timeline<Int>()
@@ -36,14 +36,15 @@ struct QueueRecord: Sendable {
     private(set) var consumerCount: Int?
     /// Nil while they are not known.
     private(set) var consumers: [ConsumerInfo]?
-    /// When it last had a consumer, and one whose deliveries are not counted.
+    /// When the queue last had any consumer, and when it last had a consumer whose deliveries the broker does not
+    /// count.
     private(set) var consumedAt: Seconds?
     private(set) var uncountedAt: Seconds?
     /// When it was last seen without any consumer.
     private(set) var unconsumedAt: Seconds?
     /// Whether it has had a consumer other than Warren's own.
     private(set) var hadApplication = false
-    /// Counts the consumers that have appeared from one reading to the next.
+    /// A running count of the consumers that were new compared with the previous reading.
     private(set) var arrivals = Timeline<Int>()
 
     /// The connection of the most recent consumer whose connection was listed. The heartbeat is in seconds; 0 means
@@ -108,7 +109,8 @@ struct QueueRecord: Sendable {
         // A screened queue is rarely read, so the broker's samples replace the history and fill the gaps.
         if past != nil, screening != nil { history = Timeline() }
         if let queue { record(queue, at: now) }
-        // A list of queues cannot be used for this, because Warren omits the consumers' channels there.
+        // Take the consumers only from this response, because Warren's broker omits their channels in the list of
+        // queues.
         if let listed = queue?.consumerDetails { record(listed, at: now) }
         if let past { history.prepend(past, at: now) }
         hasPast = true

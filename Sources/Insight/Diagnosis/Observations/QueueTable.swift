@@ -31,7 +31,7 @@ struct QueueTable: Sendable {
     private var places: [QueueID: Place] = [:]
     private var outlines: [QueueOutline] = []
     private var outlinePlaces: [QueueID: Int] = [:]
-    /// What the policies set for the queues whose outlines do not say so themselves.
+    /// The effective policy definitions, computed here for the queues whose outlines do not include them.
     private var definitions: [QueueID: [String: JSONValue]] = [:]
     private var consumers: [QueueID?: [ConsumerInfo]] = [:]
 
@@ -122,7 +122,7 @@ struct QueueTable: Sendable {
         for id in list.filter({ !$0.isCounted }).compactMap(\.queue) { keepRecord(of: id) }
     }
 
-    /// Records the answer for one queue; nil if there was none.
+    /// Records the response for a single queue. `queue` is nil if there was no response.
     mutating func record(_ id: QueueID, alone queue: QueueInfo?, past: KeptCounters?, at now: Seconds) {
         keepRecord(of: id)
         records[id]?.record(alone: queue, past: past, at: now)

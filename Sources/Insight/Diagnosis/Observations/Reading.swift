@@ -40,7 +40,8 @@ package enum Reading: Sendable, Codable {
     /// All lists that the broker should have sent by now, and has not.
     case overdue([Source])
 
-    /// The answers to a ``DetailRequest``. `past` is nil if the broker keeps no samples.
+    /// This case and the next seven are the answers to a ``DetailRequest``. `past` is nil if the broker keeps no
+    /// samples.
     case queue(QueueInfo, past: KeptCounters?)
     case channelPast(String, KeptCounters)
     case vhostPast(String, KeptCounters)
@@ -82,7 +83,7 @@ package enum Reading: Sendable, Codable {
     }
 }
 
-/// A list that a diagnosis needs, in the order in which to read them.
+/// A list that a diagnosis needs. The cases are in the order in which the lists should be read.
 package enum Source: String, CaseIterable, Sendable, Codable {
     case overview, nodes, vhosts, queues, settings, policies, exchanges, bindings, connections, consumers, channels,
         limits
@@ -131,7 +132,7 @@ package struct NodeReport: Hashable, Sendable, Codable {
     package var state: NodeState
     /// Since when it has been in that state; nil if that is not known.
     package var since: Seconds?
-    /// "memory" and "disk"; nil if the broker does not say.
+    /// The active alarms, "memory" or "disk"; nil if the broker does not report them.
     package var alarms: [String]?
     /// The nodes that it cannot reach, although they run.
     package var unreachable: [String]

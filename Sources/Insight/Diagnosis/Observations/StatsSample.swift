@@ -85,16 +85,18 @@ struct StatsSample: Hashable, Sendable {
 }
 
 extension Timeline<StatsSample> {
-    /// An answer may come from a cache that is this much older than the one before.
+    /// How much older than the previous response a response can be, if it comes from the broker's cache.
     static let cacheAge: Seconds = 30
 
-    /// A listed figure is up to this many steps older than the broker's newest sample.
+    /// A figure in a list can be this many sampling intervals older than the broker's newest sample.
     private static let maxListedAge = 1.5
 
     /// Adds a sample. If the counters have been reset, as after a restart, the timeline starts over.
     mutating func record(_ sample: StatsSample, at now: Seconds) {
         var sample = sample
         if let last, sample.hasFallen(from: last) {
+            // Counters that are below even their values of `cacheAge` ago were reset. A smaller fall may be a cached
+            // response.
             if sample.hasFallen(from: value(ago: Self.cacheAge) ?? last) {
                 self = Timeline()
             } else {
@@ -109,7 +111,8 @@ extension Timeline<StatsSample> {
         let seen = rows
         let step = Seconds(KeptCounters.step)
         let count = Swift.min(past.figures.values.map(\.count).max() ?? 0, KeptCounters.span / KeptCounters.step + 1)
-        // An earlier answer may have figures that are one step old. A newer sample before it would look like a fall.
+        // The first local sample may be staler than its time suggests. Stop well before it, because a fresher broker
+        // sample placed before it would make the counters seem to fall.
         let cutoff = seen.first.map { $0.time < now ? $0.time - Self.maxListedAge * step : now } ?? now
         self = Timeline()
         for index in (0..<count).reversed() {

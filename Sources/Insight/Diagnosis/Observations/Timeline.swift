@@ -31,7 +31,7 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
         if last == value { return rows[rows.count - 1].until = now }
         rows.append(Row(time: now, until: now, value: value))
         guard rows.count > Self.maxRows else { return }
-        // The older a row, the wider the gap that it may leave.
+        // Thin out the rows, keeping recent ones densely and old ones sparsely.
         var previous = -Seconds.infinity
         rows = rows.filter { row in
             guard now - row.until < Self.maxAge, row.until - previous >= (now - row.until) * Self.resolution else {
@@ -67,7 +67,8 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
         return rows[first...].prefix { $0.time <= end - to }.map(\.value)
     }
 
-    /// The values in each third of the last seconds, the oldest first; empty if they were not all observed.
+    /// The values in each third of the last `window` seconds, oldest first; empty if the timeline is shorter than the
+    /// window.
     func valuesByThird(over window: Seconds) -> [[Value]] {
         guard span >= window else { return [] }
         return [3.0, 2, 1].map { values(from: window * $0 / 3, to: window * ($0 - 1) / 3) }
@@ -92,14 +93,15 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
 }
 
 extension Timeline<Int> {
-    /// A level grows throughout a period if each third of it accounts for more than 1/`growthParts` of the growth.
+    /// A level counts as growing throughout a period if each third of the period contributes more than 1/`growthParts`
+    /// of the growth.
     private static let growthParts = 10
     /// Fewer changes than this may be a single burst.
     static let minChangesForTrend = 3
     /// Events arrive irregularly, so a pause of up to this many average intervals does not end a series.
     private static let maxEventsMissed = 4.0
 
-    /// How much the value has changed in the last seconds, or since the start.
+    /// How much the value has changed in the last `window` seconds, or since the start if the timeline is shorter.
     func change(over window: Seconds) -> Int { (last ?? 0) - (value(ago: window) ?? 0) }
 
     /// The difference to another counter at the times of this one's samples.
@@ -119,18 +121,20 @@ extension Timeline<Int> {
         return Double(change(over: window)) / Swift.max(1, end - seenAt)
     }
 
-    /// The change in each third of the last seconds, the oldest first; nil if they were not all observed.
+    /// The change in each third of the last `window` seconds, oldest first; nil if the timeline is shorter than the
+    /// window.
     func thirds(over window: Seconds) -> [Int]? {
         guard span >= window, window > 0 else { return nil }
         let marks = [window, window * 2 / 3, window / 3, 0].map { value(ago: $0) ?? 0 }
         return zip(marks, marks.dropFirst()).map { $1 - $0 }
     }
 
-    /// Whether it has risen in each third of the last seconds. One jump, such as a purge or an import, has not.
+    /// Whether the value has risen in each third of the last `window` seconds. A single jump, such as from a purge or
+    /// an import, does not count.
     func rises(over window: Seconds) -> Bool { thirds(over: window)?.allSatisfy { $0 > 0 } == true }
 
-    /// By how much a level has grown over the last seconds; nil unless it has grown throughout and has not come down again.
-    /// A burst that is worked off does not count.
+    /// By how much a level has grown over the last `window` seconds; nil unless it has grown throughout and has not
+    /// come down again. A burst that is worked off does not count.
     func growth(over window: Seconds) -> Int? {
         guard let parts = thirds(over: window),
             parts.allSatisfy({ $0 * Self.growthParts > change(over: window) && $0 > 0 }),
@@ -149,7 +153,7 @@ extension Timeline<Int> {
         return steps.allSatisfy { $0 > 0 && $0 * Self.growthParts > growth } ? growth : nil
     }
 
-    /// How often it has fallen by more than half from a peak of at least some level.
+    /// How often the value has fallen by more than half from a peak of at least `level`.
     func falls(fromAtLeast level: Int) -> Int {
         var peak = 0
         var falls = 0
@@ -166,8 +170,8 @@ extension Timeline<Int> {
         end - (rows.dropLast().last { $0.until - $0.time > gap }?.until ?? start)
     }
 
-    /// For how long a counter has been rising at a rate per second, without a pause that is long for that rate and longer than
-    /// `minGap`.
+    /// For how long a counter has been rising without a break. A pause counts as a break if it is longer than `minGap`,
+    /// and also unusually long for `rate` events per second.
     func risingFor(atRate rate: Double, minGap: Seconds) -> Seconds {
         risingFor(gap: Swift.max(minGap, Self.maxEventsMissed / rate))
     }
@@ -175,7 +179,7 @@ extension Timeline<Int> {
     /// For how long it has not fallen.
     var notFallenFor: Seconds { notFallenFor(byMoreThan: 0) }
 
-    /// For how long it has not fallen by more than some amount from one sample to the next.
+    /// The time since the value last fell by more than `amount` from one sample to the next.
     func notFallenFor(byMoreThan amount: Int) -> Seconds {
         let fall = rows.indices.dropFirst().last { rows[$0].value < rows[$0 - 1].value - amount }
         return end - (fall.map { rows[$0].time } ?? start)

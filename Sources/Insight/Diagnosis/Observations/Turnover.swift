@@ -1,6 +1,6 @@
 import WarrenManagementModel
 
-/// The short-lived connections of one user, found by comparing one look at its connections with the next.
+/// The short-lived connections of one user, found by comparing successive readings ("looks") of the user's connections.
 struct Turnover: Sendable {
     /// A connection that was opened and closed while it was watched.
     struct Visit: Sendable {

@@ -1,7 +1,7 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// The links to a federation upstream do not run. They are one problem, however many exchanges and queues have one.
+/// Links to a federation upstream are not running. All links to one upstream are reported as a single problem.
 struct FederationDown: ProblemRule {
     static let kind = Problem.Kind.federationDown
     static let layer = Layer.state

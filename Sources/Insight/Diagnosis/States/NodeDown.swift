@@ -13,8 +13,8 @@ struct NodeDown: ProblemRule {
 
     let node: NodeReport
     let serving, away, nodes: Int
-    /// Whether the broker keeps its definitions in Mnesia, which continues without a majority. RabbitMQ 4 may or may
-    /// not.
+    /// Whether the broker is known to keep its definitions in Mnesia, which keeps working without a majority. False for
+    /// RabbitMQ 4, which may or may not use Mnesia.
     let hasMnesia: Bool
 
     static func find(in facts: Facts) -> [Detection] {

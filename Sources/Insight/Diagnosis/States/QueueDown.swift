@@ -15,8 +15,8 @@ struct QueueDown: ProblemRule {
         // A request that was delayed can show queues as down after their node has come back.
         let backAt = facts.observed.nodes.filter { $0.state == .running }.compactMap(\.since).max() ?? -.infinity
         let states = facts.observed.nodes.map(\.state)
-        // A node that was frozen answers the request that was waiting for it, and believes that the other nodes are
-        // gone.
+        // After a freeze, a node answers the pending request while it still believes that the other nodes are gone. It
+        // then wrongly reports its queues as being in a minority.
         let mayBeFrozen = states.contains(.silent) || states.contains(.unknown)
         let isPartitioned = states.contains(.minority) || states.contains(.cutOff)
         let mayHaveThawed = mayBeFrozen && !isPartitioned
@@ -25,8 +25,10 @@ struct QueueDown: ProblemRule {
                 !down.isEmpty || record.readAt ?? 0 > backAt + facts.lag || facts.isOpen(kind, .queue(queue.id))
             else { return nil }
             let nodes = queue.members ?? queue.node.map { [$0] } ?? []
+            // The state is plausible if at least half of the queue's nodes are known to be down.
             let isExplained = nodes.count(where: down.contains) * 2 >= nodes.count
-            // If the console started meanwhile, it has not seen the freeze. The node's statistics are out of date for a while.
+            // Distrust the first readings too. The console may have started just after a freeze, while the node's
+            // statistics were still out of date.
             let isFirstImpression = (record.readAt ?? record.firstSeen) - record.firstSeen < facts.lag
             let isDoubtful = queue.state == "minority" && !isExplained && !facts.isOpen(kind, .queue(queue.id))
             if isDoubtful, mayHaveThawed || isFirstImpression { return nil }

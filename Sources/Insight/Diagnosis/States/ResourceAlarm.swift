@@ -15,8 +15,8 @@ struct ResourceAlarm: ProblemRule {
     let resources: [String]
     /// The names of the clients that have tried to publish.
     let blocked: [String]
-    /// Only how to change the limits. Other remedies depend on what holds the bytes, and come from the problems this
-    /// one explains.
+    /// These remedies only say how to change the limits. Other remedies depend on what uses the memory or disk space,
+    /// and come from the problems that this alarm explains.
     let remedies: [Remedy]
 
     static func find(in facts: Facts) -> [Detection] {

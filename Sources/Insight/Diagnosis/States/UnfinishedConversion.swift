@@ -8,7 +8,7 @@ struct UnfinishedConversion: ProblemRule {
     static let explains: Set<Problem.Kind> = [.noConsumer, .workWaits]
 
     let names: ConversionNames
-    /// In the temporary queue; nil if the broker does not report them yet.
+    /// The number of messages in the temporary queue; nil if the broker does not report it yet.
     let messages: Int?
 
     static func find(in facts: Facts) -> [Detection] {

@@ -4,11 +4,12 @@ import WarrenManagementModel
 
 /// How the state of the cluster restricts the monitor's other requests.
 struct Precautions: Equatable, Sendable {
-    /// Every list stalls, so only the list of nodes is requested. Any other request would pile up in the broker.
+    /// Whether all lists except the list of nodes are suspended. This is set while lists hang or the cluster is
+    /// divided, because requests would pile up in the broker or be useless.
     var holdsLists = false
-    /// The statistics may count a queue twice.
+    /// Whether the broker's statistics may currently count a queue twice.
     var recounts = false
-    /// The leaders of the watched queues are known from the questions to single nodes.
+    /// Whether the questions to single nodes already provide the leaders of the watched queues.
     var hasLeaders = false
 }
 
@@ -23,19 +24,22 @@ struct ClusterWatch: Sendable {
         var startsOver = false
     }
 
-    /// After a partition or a freeze the old and the new leader both report a queue for up to two minutes, and RabbitMQ
-    /// 4.3.6 adds them up.
+    /// How long the statistics may count a queue twice. After a partition or a freeze, the old and the new leader both
+    /// report the queue for up to two minutes, and RabbitMQ 4.3.6 adds up their figures.
     private static let recountTime = Duration.seconds(150)
-    /// RabbitMQ caches an answer for five times as long as it took (`management_db_cache_multiplier`).
+    /// After lists were suspended, cached answers are expected for this many times the length of the suspension.
+    /// RabbitMQ caches an answer for five times as long as it took to compute (`management_db_cache_multiplier`).
     private static let cacheFactor = 6
     /// The state keeps this many of the newest answers of single nodes.
     private static let maxSignals = 128
-    /// A list of nodes that takes longer says little about the moment, because the broker may just be busy.
+    /// A list of nodes that takes longer than this is weak evidence of the current state, because the broker may just
+    /// be busy.
     private static let maxListTime = Duration.seconds(3)
     /// After this time the members that single nodes have reported are stale.
     private static let membersLifetime = Duration.seconds(10)
 
-    /// Whether the endpoints can ask single nodes, and the monitor runs long enough for that.
+    /// Whether single nodes may be polled. This requires endpoints that support it, and a monitor that runs for long
+    /// enough.
     var mayAskNodes = false
     private(set) var precautions = Precautions()
     /// The queues whose leaders and confirms are followed.
@@ -43,7 +47,7 @@ struct ClusterWatch: Sendable {
     /// When the last timeline of the endpoint in use was requested.
     private(set) var timelineAskedAt: Duration?
     private var watchList = WatchList()
-    /// Not used for an endpoint that records a timeline itself.
+    /// Builds the cluster log from polled answers. It is not used for an endpoint that records a timeline itself.
     private var observer = ClusterObserver()
     private var nodeWatch: NodeWatch
     /// When a node last reported the members of a queue.
@@ -84,7 +88,7 @@ struct ClusterWatch: Sendable {
         observer.advance(to: now.inMilliseconds, wallClock: state.wallClock + now / .seconds(1))
     }
 
-    /// When the list of nodes or the first overview will have taken so long that a node may be silent.
+    /// The time at which the pending list of nodes, or the first overview, becomes so late that a node may be silent.
     func lateTime(_ contact: Contact, _ scheduler: Scheduler) -> Duration? {
         let awaited = scheduler[contact.isConnected ? .nodes : .capabilities]
         guard mayAskNodes, awaited.isInFlight else { return nil }
@@ -140,7 +144,8 @@ struct ClusterWatch: Sendable {
         if isReleased { suspectUntil = max(suspectUntil, now + (now - heldSince) * Self.cacheFactor) }
         if isReleased, contact.isAssuming { contact.turn(to: contact.endpoint) }
         if let better { contact.turn(to: better) }
-        // Asking for the capabilities would hang too, and all nodes of a cluster have the same.
+        // Reuse the known capabilities. A request for them would hang too, and they are the same on all nodes of a
+        // cluster.
         if precautions.holdsLists, !contact.isConnected, let broker = contact.broker {
             contact.connect(to: broker)
             return true
@@ -167,9 +172,9 @@ struct ClusterWatch: Sendable {
         state.leadershipRequestedFor = watched
     }
 
-    /// The monitor has changed to another endpoint, usually another node of the same cluster because the last one died.
-    /// What was recorded from polls shows the beginning of that failure, and is kept. A timeline that the broker recorded
-    /// is dropped: the new endpoint sends it again, with a clock that may differ.
+    /// Handles a switch to another endpoint, usually another node of the same cluster because the last one died. The
+    /// log built from polls is kept, because it shows the beginning of that failure. A timeline that the broker
+    /// recorded is dropped, because the new endpoint sends it again, with a clock that may differ.
     mutating func leaveEndpoint(_ state: inout MonitorState) {
         timelineAskedAt = nil
         // If the nodes are polled individually, their heartbeats show the loss of contact.
@@ -201,18 +206,18 @@ struct ClusterWatch: Sendable {
 
     /// Updates the watch list and the known leaders from queues that were read in full.
     mutating func see(_ page: Page<QueueInfo>, askedAt: Duration, _ contact: Contact, _ state: MonitorState) {
-        // A stray node has no queues.
+        // Ignore a page that may come from a stray node, which has left the cluster and so lists no queues.
         guard !observer.cluster.isDivided, !page.items.isEmpty || observer.cluster.nodes.allSatisfy(\.isServing) else {
             return
         }
         watchList.offer(page, state.listedQueues)
         watchAffectedQueues(state)
-        // A node without a majority lists the queues of the others as down.
+        // Do not take leaders from a node without a majority, because it lists the other nodes' queues as down.
         guard nodeWatch.node(at: contact.endpoint).flatMap({ observer.cluster[$0] })?.isAway != true else { return }
         let ids = Set(watched)
         observer.record(
             page.items.filter { ids.contains($0.id) }.map { QueueLeadership($0) }, from: askedAt.inMilliseconds)
-        // The observer has added new queues in the order of the page.
+        // Restore the order of the watch list, because the observer has added new queues in the order of the page.
         observer.watch(watched)
     }
 
@@ -312,7 +317,7 @@ struct ClusterWatch: Sendable {
         if !isStray { state.nodes.value = nodes.sorted { $0.name < $1.name } }
         record(list: answer, during: askedAt...now, contact, &state)
         guard !isStray else { return }
-        // Behind a load balancer, no connection is lost during an upgrade.
+        // Detect an upgrade from the nodes' versions, because behind a load balancer no lost connection reveals it.
         hasOtherRelease =
             !releases.isEmpty && !state.releases.isEmpty && releases != state.releases && !precautions.holdsLists
         state.history.record(nodes: nodes, at: now)
@@ -323,8 +328,8 @@ struct ClusterWatch: Sendable {
         if let asked, others.count >= ClusterTimeline.watchedMax, !asked.allSatisfy(others.contains),
             watchList.adopt(queuesOf: others)
         {
-            // The timeline of the new list is requested at once. This one would drop the confirms of queues that stay on
-            // the list.
+            // Discard this timeline, because merging it would drop the confirms of queues that stay on the watch list.
+            // A timeline for the new watch list is requested at once.
             return followWatchList()
         }
         let before = state.cluster.nodes
@@ -351,7 +356,8 @@ struct ClusterWatch: Sendable {
         if let mistaken = nodeWatch.identify(node, at: endpoint) { observer.forget(mistaken) }
     }
 
-    /// The node that has answered at an endpoint; empty if that is not known. No node misses itself.
+    /// The node that has answered at an endpoint; empty if that is not known. A node never reports itself as
+    /// unreachable, so if the assumed node is among `missed`, another node must have answered.
     private mutating func node(at endpoint: Int, missing missed: [String]) -> String {
         if let node = nodeWatch.node(at: endpoint), missed.contains(node) { identify(nil, at: endpoint) }
         return nodeWatch.node(at: endpoint) ?? ""

@@ -2,8 +2,8 @@ import WarrenBasics
 import WarrenDiagnosis
 import WarrenManagementModel
 
-/// Decides which node to ask what, and when. A pure state machine beside the ``Scheduler``, whose limits do not hold it
-/// back.
+/// Decides which node to ask what, and when. This is a pure state machine that runs alongside the ``Scheduler`` and is
+/// not subject to its limits.
 ///
 /// - Every node gets a heartbeat each second: at its own URL, or else at the address that its listener gives.
 /// - While all is well, one node per second is asked for the members of a few quorum queues that together cover every
@@ -18,9 +18,10 @@ struct NodeWatch: Sendable {
             /// Which node is behind the endpoint.
             case site
             case heartbeat(neighbour: String?)
-            /// What the broker is, for a console that has had no overview yet.
+            /// The broker's product and capabilities, for a console that has had no overview yet.
             case identity
-            /// The members of `queues`, all asked for at once, or else those of any quorum queue.
+            /// The members of each queue in `queues`, requested concurrently. If `queues` is empty, the members of any
+            /// quorum queue.
             case members
             /// The list of nodes without its statistics.
             case nodes
@@ -30,7 +31,8 @@ struct NodeWatch: Sendable {
 
         let kind: Kind
         let endpoint: Int
-        /// Above 0 for a question that is sent while an earlier one of the same kind is late.
+        /// Distinguishes concurrent questions of the same kind: normally 0, and higher for those sent while an earlier
+        /// one is overdue.
         var extra = 0
         var queues: [QueueID] = []
         var nodes: [String] = []
@@ -67,6 +69,7 @@ struct NodeWatch: Sendable {
         var roundTrip = Duration.zero
     }
 
+    /// Identifies a series of questions of which at most one is in flight.
     private struct Lane: Hashable, Sendable {
         let kind: Question.Kind
         let endpoint: Int
@@ -79,12 +82,14 @@ struct NodeWatch: Sendable {
         }
     }
 
+    /// The state of a ``Lane``: when its last question was sent, whether that is still unanswered, and any back-off.
     private struct Slot: Sendable {
         var askedAt: Duration?
         var isOpen = false
         var notBefore = Duration.zero
     }
 
+    /// What is known about the node behind one endpoint.
     private struct Site: Sendable {
         var node: String?
         var neighbours: [String] = []
@@ -99,10 +104,10 @@ struct NodeWatch: Sendable {
     private static let shortInterval = Duration.milliseconds(200)
     /// How long the short interval is used after a change.
     private static let shortIntervalTime = Duration.milliseconds(1_500)
-    /// How often a node is asked for its list of nodes while all is well. Reports of members that cover all nodes need
-    /// fewer.
+    /// How often a node is asked for its list of nodes while all is well. The longer interval applies if the reports of
+    /// queue members already cover all nodes.
     private static let calmListInterval = (usual: Duration.seconds(5), withMembers: Duration.seconds(30))
-    /// The pause before asking again which node is behind a URL, until it has named one.
+    /// The pause before asking again which node is behind a URL, as long as no answer has named a node.
     private static let unnamedSiteRetry = Duration.seconds(5)
     /// The pause after the broker has crashed on a request for members.
     private static let crashRetry = Duration.seconds(3)
@@ -128,11 +133,13 @@ struct NodeWatch: Sendable {
 
     private var sites: [Site]
     private var slots: [Lane: Slot] = [:]
-    /// The neighbours that have answered once. Until then a firewall may be in between, and a failure means nothing.
+    /// The neighbour nodes that have answered at least once. Until a neighbour has answered, a failed heartbeat proves
+    /// nothing, because a firewall may be blocking it.
     private var reached: Set<String> = []
     private var queuesAskedAt: [QueueID: Duration] = [:]
     private var membersAskedAt: Duration?
-    /// False while the broker fails to report members. RabbitMQ 3.13.7 and 4.2.5 do while the node of a member is away.
+    /// False while requests for queue members fail, as they do on RabbitMQ 3.13.7 and 4.2.5 while a member's node is
+    /// down.
     private(set) var getsMembers = true
 
     init(endpoints: Int) { sites = [Site](repeating: Site(), count: endpoints) }
@@ -144,7 +151,8 @@ struct NodeWatch: Sendable {
         return site.isShared || mayBeBalancer ? nil : site.node
     }
 
-    /// The questions that wait at the management API of an endpoint. The others have gone to a neighbour or to Prometheus.
+    /// The number of unanswered questions to an endpoint's management API. Questions to a neighbour or to Prometheus do
+    /// not count.
     func openQuestions(to endpoint: Int) -> Int {
         slots.count { lane, slot in
             switch lane.kind {
@@ -154,7 +162,8 @@ struct NodeWatch: Sendable {
         }
     }
 
-    /// The node that a heartbeat has gone to, empty if that is not known; nil if its answer means nothing.
+    /// The node to which a heartbeat was sent; empty if that is not known. Nil if the result must be ignored, because
+    /// that neighbour has never answered.
     func node(of heartbeat: Question) -> String? {
         guard case .heartbeat(let neighbour?) = heartbeat.kind else { return node(at: heartbeat.endpoint) ?? "" }
         return reached.contains(neighbour) ? neighbour : nil
@@ -192,7 +201,7 @@ struct NodeWatch: Sendable {
         // With many quorum queues, the metrics are expensive for the broker.
         case (_, .terms), (_, .depths): slot.notBefore = askedAt + (now - askedAt) * Self.metricsCostFactor
         case (_, .members): getsMembers = true
-        // Each such answer writes a crash report to the broker's log.
+        // Back off, because each such failure writes a crash report to the broker's log.
         case (.members, .failed(.server(500, _)?)):
             getsMembers = false
             slot.notBefore = now + Self.crashRetry
@@ -213,10 +222,10 @@ struct NodeWatch: Sendable {
         let sinceChange = situation.changedAt.map { now - $0 } ?? Self.longPause
         let pace = sinceChange < Self.shortIntervalTime ? Self.shortInterval : Self.interval
         for question in heartbeats { ask(question, every: pace, &plan) }
-        let open = sites.indices.filter { index in
+        let responsive = sites.indices.filter { index in
             node(at: index).flatMap { cluster.contacts[$0]?.heartbeat } ?? .answers == .answers
         }
-        for index in open {
+        for index in responsive {
             if situation.needsIdentity {
                 askBesideLate(Question(kind: .identity, endpoint: index), every: Self.interval, &plan)
             }
@@ -242,7 +251,7 @@ struct NodeWatch: Sendable {
             isLate || sinceChange < Self.alertTime || cluster.hasHangingLists || cluster.isDivided
             || !cluster.cutLinks.isEmpty
         let isElecting = sinceChange < Self.alertTime && !situation.leaderless.isEmpty && getsMembers
-        for index in open.sorted(by: { askedAt(.members, $0) < askedAt(.members, $1) }) {
+        for index in responsive.sorted(by: { askedAt(.members, $0) < askedAt(.members, $1) }) {
             let queues = nextQueues(situation, at: index, isElecting: isElecting)
             let covered = Set(queues.flatMap(\.members) + [node(at: index)].compactMap { $0 })
             let coversAll = getsMembers && !queues.isEmpty && covered.isSuperset(of: cluster.nodes.map(\.name))
@@ -306,7 +315,8 @@ struct NodeWatch: Sendable {
             lane.extra = extra
             return (question: lane, slot: slots[Lane(lane)] ?? Slot())
         }
-        // The first ones follow quickly, because three answers are needed to name a node. The broker's identity needs only one.
+        // Send the first extra questions quickly, because it takes three answers to identify a silent node. A question
+        // for the broker's identity needs only one answer.
         let waiting = lanes.count(where: \.slot.isOpen)
         let followsQuickly = waiting < Self.maxQuickQuestions && question.kind != .identity
         let pauseBesideLate = followsQuickly ? Self.lateAfter : Self.interval
@@ -400,7 +410,8 @@ extension NodeWatch.Question {
                     }
                     return try NodeWatch.Answer(joining: Array(zip(queues, results)))
                 }
-                // Prometheus also names the queues of vhosts that are closed to the user, so one of each is tried.
+                // Try one queue from each vhost, because Prometheus also names queues in vhosts that the user may not
+                // access.
                 for queue in await endpoint.quorumQueues().uniqued(on: \.vhost.exact).prefix(NodeWatch.maxQueuesTried) {
                     do throws(EndpointError) {
                         let members = try await endpoint.members(of: queue)

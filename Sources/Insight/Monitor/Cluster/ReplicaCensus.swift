@@ -4,19 +4,19 @@ package import WarrenManagementModel
 
 /// The queues of a broker with the nodes that hold them, as the evidence for a ``StopCheck``.
 package struct ReplicaCensus: Sendable {
-    /// This many statuses are requested at once.
+    /// The number of queues whose member status is requested concurrently.
     private static let concurrency = 4
 
     /// The queues as they were listed.
     package let queues: [QueueInfo]
-    /// What the members of some quorum queues have reported of themselves.
+    /// The Raft status that the members report, for those quorum queues for which it was requested.
     let statuses: [QueueLeadership]
     /// The quorum queues for which the broker did not return such a report when asked.
     let unverified: [QueueID]
-    /// Which queues are missing, as a clause; nil if it has every queue of the broker.
+    /// A clause that explains why some queues are missing from the census; nil if none are missing.
     package let omission: String?
 
-    /// A list that has every queue in all vhosts, and the status of every quorum queue with a member on a node.
+    /// A polled list of every queue in all vhosts, with the status of each quorum queue that has a member on `node`.
     package static func list(around node: String) -> PolledList<ReplicaCensus> {
         PolledList("replicas") { endpoint, _ throws(EndpointError) in try await read(endpoint, around: node) }
     }
@@ -40,7 +40,7 @@ package struct ReplicaCensus: Sendable {
             omission: omission(for: user, among: vhosts))
     }
 
-    /// The queues that a user may not read.
+    /// A clause that explains which queues the user may not read; nil if the user may read all of them.
     fileprivate static func omission(for user: EndpointUser?, among vhosts: [VhostInfo]) -> String? {
         if let user, !user.has(.monitoring) {
             return "user \(user.name) lacks the monitoring tag, and may not see all queues"
@@ -51,7 +51,7 @@ package struct ReplicaCensus: Sendable {
 }
 
 extension MonitorState {
-    /// The queues that the console has loaded. Only those that are watched have a status.
+    /// A census of the queues that the console has loaded. Only the watched queues have a member status.
     package var loadedReplicas: Sample<ReplicaCensus> {
         queues.map { page in
             let isFiltered = listedQueues.vhost != nil || !listedQueues.nameFilter.isEmpty
@@ -63,7 +63,7 @@ extension MonitorState {
         }
     }
 
-    /// What is still safe, for all queues that are loaded.
+    /// The ``StillSafe`` assessment of the queues that the console has loaded.
     package var stillSafe: StillSafe {
         let census = loadedReplicas.value
         return StillSafe(

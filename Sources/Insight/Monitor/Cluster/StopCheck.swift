@@ -8,7 +8,8 @@ package struct StopCheck: Hashable, Sendable {
     package enum Answer: String, CaseIterable, Sendable {
         /// The cluster or a queue would lose its majority.
         case no
-        /// It would now, but a node is on its way back, or has failed too recently to be relied on.
+        /// A majority would be lost now but another node is on its way back, or another node has failed too recently to
+        /// be relied on.
         case wait
         /// The evidence is incomplete, old or contradictory.
         case unknown
@@ -29,31 +30,31 @@ package struct StopCheck: Hashable, Sendable {
         package let answer: Answer
         /// A clause without a capital letter or a full stop.
         package let reason: String
-        /// Nil if it cannot be accepted.
+        /// The risk that an operator can accept to override this objection; nil if it cannot be overridden.
         package var risk: Risk?
-        /// Whether the next answers of the broker may remove it, without any change in the cluster.
+        /// Whether fresh data from the broker may remove this objection, without any change in the cluster.
         package var awaitsData = false
     }
 
-    /// The maximum age of the list of queues, however rarely it is read.
+    /// A list of queues that is older than this is out of date, even if its polling interval is longer.
     private static let maxAge = Duration.seconds(20)
-    /// A list shows a change of the nodes this much later.
+    /// How long it takes until a change in a node's state shows in the list of queues.
     private static let listDelay = Duration.seconds(5)
-    /// A node that has failed is trusted again after this time for each of its recent failures.
+    /// How long a node must stay healthy before it is trusted again, multiplied by its number of recent failures.
     private static let probation: Milliseconds = 60_000
     /// A failure counts as recent for this long.
     private static let memory: Milliseconds = 600_000
 
     /// What stopping the node would do. A member that has not caught up counts as missing.
     package let impact: FaultImpact
-    /// In the order of their answers.
+    /// The reasons not to stop the node, the strongest ``Answer`` first.
     package let objections: [Objection]
 
-    /// Checks the queues of a census; by default those that the console has loaded.
+    /// Checks whether `node` may be stopped. The default census has the queues that the console has loaded.
     package init(of node: String, _ state: MonitorState, census: Sample<ReplicaCensus>? = nil) {
         let census = census ?? state.loadedReplicas
         let queues = census.value?.placedQueues ?? []
-        // A node that starts or joins may never serve.
+        // Count a starting node as down, because it may never finish starting.
         let nodes = state.cluster.nodes.map { $0.state == .starting ? ClusterNode(name: $0.name, state: .down) : $0 }
         let held = queues.filter { $0.members?.contains(node) != false }
         impact = FaultImpact(of: .node(node, .crash), queues: held, nodes: nodes, links: state.cluster.cutLinks)
@@ -67,7 +68,8 @@ package struct StopCheck: Hashable, Sendable {
         self.objections = Answer.allCases.flatMap { answer in objections.filter { $0.answer == answer } }
     }
 
-    /// What a node still lacks after a restart. There is no objection once it serves, and all its members have caught up.
+    /// The reasons why a restarted node has not caught up yet. Empty once the node is running and all its queue members
+    /// have caught up.
     package static func lag(of node: String, _ state: MonitorState, census: Sample<ReplicaCensus>) -> [Objection] {
         let nodeState = state.cluster[node]?.state ?? .unknown
         guard nodeState == .running else { return [Objection(answer: .wait, reason: "it is \(nodeState.rawValue)")] }
@@ -117,7 +119,7 @@ package struct StopCheck: Hashable, Sendable {
             let failures = recent.filter { [.silent, .cutOff, .minority, .paused].contains($0.state) }
             let crashes = recent.filter { [.down, .crashed].contains($0.state) }
             let counted = failures + crashes.dropFirst()
-            // One failure may pass through several states.
+            // One failure may pass through several states, so skip each period that directly continues another one.
             let count = counted.count { period in !counted.contains { $0.end == period.begin } }
             guard let last = counted.max(by: { $0.until < $1.until }), let state = last.state,
                 log.now - last.until < probation * Double(count)
@@ -131,7 +133,7 @@ package struct StopCheck: Hashable, Sendable {
 
     // MARK: The evidence
 
-    /// Why the impact may be worse than it seems; nil if the evidence is complete, fresh and agrees.
+    /// Objects if the evidence is incomplete, old or contradictory, because the impact may then be worse than it seems.
     private static func doubt(about node: String, _ census: Sample<ReplicaCensus>, _ state: MonitorState) -> Objection?
     {
         func unknown(_ reason: String) -> Objection { Objection(answer: .unknown, reason: reason) }
@@ -157,7 +159,7 @@ package struct StopCheck: Hashable, Sendable {
         }
     }
 
-    /// Why a census may not show where every queue is now; nil if it does.
+    /// Objects if the census may not show where every queue is stored now.
     private static func gap(in census: Sample<ReplicaCensus>, _ state: MonitorState) -> Objection? {
         if state.cluster.hasHangingLists {
             return Objection(answer: .unknown, reason: "the broker cannot list objects while it waits for a node")
@@ -183,7 +185,8 @@ package struct StopCheck: Hashable, Sendable {
 
     // MARK: The queues
 
-    /// RabbitMQ lists a replica of a stream as online while its process runs, even if it has stopped replicating.
+    /// Objects for the queues whose replicas are not known to have caught up. This includes all replicated streams,
+    /// because RabbitMQ lists a stream replica as online while its process runs, even if it has stopped replicating.
     private static func unverified(_ held: [QueueInfo], _ census: ReplicaCensus?) -> [Objection] {
         let streams = held.filter { $0.type == .stream && $0.members?.count ?? 0 > 1 }.map(\.id)
         let groups: [([QueueID], Risk, command: String)] = [
@@ -219,11 +222,11 @@ extension [QueueID] {
 }
 
 extension ReplicaCensus {
-    /// The queues, each with only those members online that have caught up.
+    /// The queues, with `online` reduced to the members that have caught up.
     fileprivate var placedQueues: [QueueInfo] {
         let reported = Dictionary(statuses.filter { !$0.replicas.isEmpty }.map { ($0.id, $0) }) { $1 }
-        // The list shows every running node as online. If one member on a node is behind, its members without a status
-        // may be too.
+        // The queue list shows a member as online whenever its node runs. So if any status shows that a node is behind,
+        // assume that the node is also behind for the queues that have no status.
         let behind = Set(reported.values.flatMap { Set($0.members).subtracting($0.caughtUp) })
         return queues.map { listed in
             var queue = listed

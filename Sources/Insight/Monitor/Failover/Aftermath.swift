@@ -4,34 +4,38 @@ import WarrenManagementModel
 
 /// What has not returned to the way it was before the last incident.
 package struct Aftermath: Hashable, Sendable, Codable {
-    /// Whole sentences: the clients and consumers that have not returned, the queues without publishes, and uneven leaders.
+    /// Sentences that report clients and consumers that have not returned, queues to which publishing has not resumed,
+    /// and unevenly spread leaders.
     package internal(set) var findings: [String] = []
-    /// How many connections there were before the incident; nil until they have been compared with those after it.
+    /// The number of connections before the incident; nil until they have been compared with the connections after it.
     package internal(set) var comparedConnections: Int?
 
-    /// An aftermath of which nothing is known.
+    /// Creates an aftermath without findings.
     package init() {}
 
-    /// The findings, or else that all clients are back; nil if nothing was compared.
+    /// The findings as one text or, without findings, a sentence that all clients are back; nil if nothing was
+    /// compared.
     package var text: String? {
         guard findings.isEmpty else { return findings.joined(separator: " ") }
         return comparedConnections.flatMap { $0 > 0 ? "All clients are back (\($0.counting("connection")))." : nil }
     }
 }
 
-/// Remembers who used a broker, and compares that with the time after an incident. It reads the lists of the diagnosis.
+/// Remembers who used a broker before an incident, and finds out who has not returned after it. Its input is the lists
+/// that are polled for the diagnosis.
 struct AftermathWatch: Sendable {
     /// The last readings of one list, some seconds apart.
     private struct Trail<Value: Sendable>: Sendable {
         private var readings: [(at: Seconds, value: Value)] = []
 
-        /// `value` is computed only if it is kept.
+        /// Adds a reading unless the previous one is too recent, in which case `value` is not called.
         mutating func add(at now: Seconds, _ value: () -> Value) {
             guard now - (readings.last?.at ?? -.infinity) >= AftermathWatch.spacing else { return }
             readings = readings.suffix(AftermathWatch.maxReadings - 1) + [(now, value())]
         }
 
-        /// The last two readings before a time. Something that appears in only one of them may have ended by itself.
+        /// The last two readings up to `time`. Two are needed because a client that appears in only one may be
+        /// short-lived.
         func pair(before time: Seconds) -> [Value] { readings.filter { $0.at <= time }.suffix(2).map(\.value) }
     }
 
@@ -46,7 +50,7 @@ struct AftermathWatch: Sendable {
     /// The minimum time between two kept readings.
     private static let spacing: Seconds = 9
     private static let maxReadings = 12
-    /// Clients need this long to reconnect, and the broker's statistics to show it.
+    /// How long to wait after an incident before comparing, so that clients can reconnect and show in the statistics.
     private static let grace: Seconds = 15
     /// After this time, a missing client is no longer attributed to the incident.
     private static let lifetime: Seconds = 900
@@ -57,9 +61,9 @@ struct AftermathWatch: Sendable {
 
     private var uses = Trail<Use>()
     private var connections = Trail<[String: Int]>()
-    /// When the newest incident may have begun, and when it was certain.
+    /// The time of the newest incident, from the earliest time at which it may have begun to when it was detected.
     private var incident: ClosedRange<Seconds>?
-    /// What there was before it, and has not been seen since.
+    /// The consumers and publishing from before the incident that have not been seen since.
     private var awaited = Use()
     private var awaitedClients: [String: Int] = [:]
     private var connectionsBefore: Int?
@@ -68,7 +72,7 @@ struct AftermathWatch: Sendable {
     private var queueFindings: [String] = []
     private var leaders: [String] = []
 
-    /// Takes a list of all queues or all connections, and ignores any other reading.
+    /// Records a list of all queues or all connections, and ignores any other reading.
     mutating func take(_ reading: Reading, at now: Seconds) {
         let isDue = incident.map { now >= $0.upperBound + Self.grace } == true
         switch reading {
@@ -80,7 +84,8 @@ struct AftermathWatch: Sendable {
             guard isDue, connectionsBefore != nil else { return }
             let present = Self.clients(of: list)
             awaitedClients = awaitedClients.filter { present[$0.key] ?? 0 < $0.value }
-            // A client that had only just connected is not named as missing, but not all clients are back until it is.
+            // A client that connected just before the incident is not awaited by name. So leave the result open until
+            // the total number of connections has also recovered.
             let isUndecided =
                 awaitedClients.isEmpty && missingClients != [] && present.values.reduce(0, +) < connectionsBefore ?? 0
             missingClients = isUndecided ? nil : awaitedClients.keys.sorted()
@@ -88,7 +93,7 @@ struct AftermathWatch: Sendable {
         }
     }
 
-    /// Notes a new incident in the state, and returns what is known about the newest one.
+    /// Checks the state for a new incident, and returns the aftermath of the newest incident.
     mutating func evaluate(_ state: MonitorState, at now: Seconds) -> Aftermath {
         let log = state.clusterLog
         let times = log.incidents.last.map { incident in
@@ -136,35 +141,41 @@ struct AftermathWatch: Sendable {
         leaders = []
     }
 
+    /// The keys that both readings have, each with the lower of its two counts.
     private static func lasting<Key>(_ first: [Key: Int], _ last: [Key: Int]) -> [Key: Int] {
         last.reduce(into: [:]) { lasting, each in lasting[each.key] = first[each.key].map { min($0, each.value) } }
     }
 
-    /// A queue that is down, or has no statistics yet, says nothing about its clients.
+    /// Finds the queues whose consumers or publishers have not returned. Skips a queue that is down or has no
+    /// statistics yet, because its figures say nothing about its clients.
     private mutating func compare(_ queues: [QueueInfo]) {
-        var short: [String] = []
+        var missingConsumers: [String] = []
         var silent: [String] = []
         for queue in queues.sorted(by: { $0.id < $1.id }) where !queue.isDown {
             guard let consumers = queue.consumers else { continue }
             if consumers >= awaited.consumers[queue.id] ?? 0 { awaited.consumers[queue.id] = nil }
             if queue.isPublishedTo { awaited.published.remove(queue.id) }
-            if let before = awaited.consumers[queue.id] { short.append("\(queue.name) (\(consumers) of \(before))") }
+            if let before = awaited.consumers[queue.id] {
+                missingConsumers.append("\(queue.name) (\(consumers) of \(before))")
+            }
             if awaited.published.contains(queue.id) { silent.append(queue.name) }
         }
         queueFindings =
-            (short.isEmpty ? [] : ["Consumers are missing on \(short.listed)."])
+            (missingConsumers.isEmpty ? [] : ["Consumers are missing on \(missingConsumers.listed)."])
             + (silent.isEmpty ? [] : ["Publishing to \(silent.listed) has not resumed."])
         leaders = Self.leaders(of: queues)
     }
 
-    /// Leaders can be spread only when all nodes are back.
+    /// Advice to rebalance if one node leads too many quorum queues. Nil until all nodes are back, because the leaders
+    /// cannot be spread before then.
     private func imbalance(in cluster: Cluster) -> String? {
         let counts = Dictionary(leaders.map { ($0, 1) }, uniquingKeysWith: +)
         guard cluster.nodes.count > 1, cluster.nodes.allSatisfy({ $0.state == .running }),
             let (node, led) = counts.max(by: { ($0.value, $1.key) < ($1.value, $0.key) })
         else { return nil }
-        let share = (Double(leaders.count) / Double(cluster.nodes.count)).rounded(.up)
-        guard led > awaited.mostLed, led >= Int(share) + Self.excess.queues, Double(led) > share * Self.excess.factor
+        let fairShare = (Double(leaders.count) / Double(cluster.nodes.count)).rounded(.up)
+        guard led > awaited.mostLed, led >= Int(fairShare) + Self.excess.queues,
+            Double(led) > fairShare * Self.excess.factor
         else { return nil }
         return "\(node) leads \(led) of \(leaders.count) quorum queues: rebalance the leaders."
     }
@@ -173,7 +184,7 @@ struct AftermathWatch: Sendable {
         queues.filter { $0.type == .quorum }.compactMap(\.leader)
     }
 
-    /// An exclusive queue does not outlive its connection.
+    /// Summarizes how the queues are used. Exclusive queues are left out, because they do not outlive their connection.
     private static func use(of queues: [QueueInfo]) -> Use {
         var use = Use()
         for queue in queues where queue.exclusive != true {
@@ -184,8 +195,8 @@ struct AftermathWatch: Sendable {
         return use
     }
 
-    /// The number of connections of each client. One that has given no name is known by its user and its host. Warren's
-    /// own probe and tails come and go by themselves.
+    /// The number of connections of each client. A client without a name is identified by its user and host. Warren's
+    /// own probe and tail connections are left out, because they open and close regardless of any incident.
     private static func clients(of connections: [ConnectionInfo]) -> [String: Int] {
         let names = connections.filter {
             $0.client.product != "Warren" || $0.client.given?.hasPrefix("warren") == false

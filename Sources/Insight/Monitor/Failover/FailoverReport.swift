@@ -11,8 +11,8 @@ package struct FailoverReport: Hashable, Sendable, Codable {
         package var type: QueueType
         /// The leader's node; nil while the queue has no leader and serves no clients.
         package var leader: String?
-        /// The shortest time that the queue can have been without a leader, milliseconds. Nil if its confirms are
-        /// measured, which are more exact, or if the queue did not lose its leader.
+        /// The shortest time that the queue can have been without a leader, in milliseconds. Nil if the queue did not
+        /// lose its leader, or if its confirms are measured, because they give a more exact outage.
         package var leaderlessLeast: Double?
         /// The longest time that the queue can have been without a leader, milliseconds. Nil also while the queue has no
         /// leader.
@@ -39,7 +39,7 @@ package struct FailoverReport: Hashable, Sendable, Codable {
     package var precisionMilliseconds: Double
     /// The watched queues.
     package var queues: [Queue]
-    /// What is still safe, in words.
+    /// The ``StillSafe`` assessment as a sentence.
     package var stillSafe: String
 
     enum CodingKeys: String, CodingKey {

@@ -19,9 +19,9 @@ package struct FailoverTimeline: Hashable, Sendable {
         package var leader: String?
         /// Whether the queue has no leader because too few of its members are up.
         package var isInMinority: Bool
-        /// Whether it may have a leader although none is known.
+        /// Whether the queue's leader is unknown, as opposed to known to be missing.
         package var isLeaderUnknown = false
-        /// Confirms in each cell; nil if nothing was recorded.
+        /// The number of confirms in each cell of the window; nil for a cell for which nothing was recorded.
         package var confirms: [Int?]
         /// How long the queue confirmed nothing.
         package var outage: Outage
@@ -29,12 +29,12 @@ package struct FailoverTimeline: Hashable, Sendable {
         package var gap: Range<Int>?
         /// For each cell, whether the queue had no leader; nil if that is unknown, and for a cell in the future.
         package var leaderless: [Bool?]
-        /// How long the queue had no leader after the incident, as far as polls show; nil if its confirms are measured,
-        /// which are more exact.
+        /// How long the queue had no leader after the incident, as far as polls show. Nil if the queue's confirms are
+        /// measured, because they give a more exact outage.
         package var leaderlessTime: Span?
         /// Whether the queue is down, or was down after the incident: no member could take over.
         package var wasDown = false
-        /// For how long; nil if the queue was not down, or if no event tells since when.
+        /// How long the queue was down; nil if it was not down, or if no event shows when it went down.
         package var downTime: Span?
 
         /// Whether a part of the incident was not observed, so that the queue may have failed unseen.
@@ -64,9 +64,9 @@ package struct FailoverTimeline: Hashable, Sendable {
         package var event: ClusterTimeline.Event
     }
 
-    /// The time that is shown of an incident that interrupted nothing.
+    /// The duration that is assumed for an incident without an outage, to size the window.
     fileprivate static let leastSpan: Milliseconds = 300
-    /// Up to this much time between two polls is drawn as part of an adjacent period without a leader.
+    /// A period without a leader is drawn up to this much longer at each end, to cover the time between two polls.
     fileprivate static let pollSlack: Milliseconds = 3_000
 
     /// The time range that is shown.
@@ -174,13 +174,14 @@ extension FailoverTimeline.QueueLine {
         isInMinority = queue.isInMinority
         let spans = recording.periods(of: queue)
         var outage = outage
-        // A short election may fall between two slow publishes and cause no pause, but the broker's own events time it.
+        // A short election may fall between two infrequent publishes and leave no gap in the confirms. In that case,
+        // take the outage from the broker's own events.
         if outage == .none, !recording.isPolled, let incident,
-            let found = spans.first(where: {
+            let electionEnd = spans.first(where: {
                 $0.from >= incident.earliest && $0.from < incident.at + FailoverWindow.after
             })?.end
         {
-            outage = .ended(from: incident.at, to: found.at)
+            outage = .ended(from: incident.at, to: electionEnd.at)
         }
         self.outage = outage
         confirms = (0..<window.count).map { place in
@@ -196,23 +197,25 @@ extension FailoverTimeline.QueueLine {
             return shown.0 < shown.1 ? shown.0..<shown.1 : nil
         }
         isLeaderUnknown = queue.isLeaderUnknown(at: now)
-        // The queue has no leader, and no event tells since when.
-        let isUnseen = queue.leader == nil && !isLeaderUnknown && spans.last.map { $0.end != nil } ?? true
-        let known = recording.knownSince(queue) ?? -.infinity
-        let gaps = recording.unobserved
+        // True if the queue has no leader now, but no event shows when it lost the leader.
+        let isLossUndated = queue.leader == nil && !isLeaderUnknown && spans.last.map { $0.end != nil } ?? true
+        let knownSince = recording.knownSince(queue) ?? -.infinity
+        let unobservedPeriods = recording.unobserved
         leaderless = (0..<window.count).map { place in
             guard let time = recording.moment(of: place, in: window, since: recording.knownSince()) else { return nil }
             let from = window.time(of: place)
             let to = window.time(of: place) + window.cell
-            if gaps.contains(where: { $0.from <= time && time <= $0.until }) { return nil }
+            if unobservedPeriods.contains(where: { $0.from <= time && time <= $0.until }) { return nil }
             if let span = spans.last(where: { $0.begin.earliest < to && ($0.end?.at ?? now) > from }) {
                 let slack = FailoverTimeline.pollSlack
                 return span.from - slack < to && from < max(span.from, span.until) + slack ? true : nil
             }
-            guard time >= known else { return nil }
-            guard let seen = queue.leaders.last(where: { $0.from <= time }), seen.leader == nil else { return isUnseen }
-            if recording.isPolled { return isUnseen ? true : nil }
-            if isUnseen { return true }
+            guard time >= knownSince else { return nil }
+            guard let seen = queue.leaders.last(where: { $0.from <= time }), seen.leader == nil else {
+                return isLossUndated
+            }
+            if recording.isPolled { return isLossUndated ? true : nil }
+            if isLossUndated { return true }
             // An event dates the new leader more precisely than the next answer does.
             let hasNewLeader = spans.contains { span in span.end.map { seen.from < $0.at && $0.at <= time } ?? false }
             return !hasNewLeader
@@ -223,7 +226,8 @@ extension FailoverTimeline.QueueLine {
         if let restart = recording.restart(of: queue, in: incident) {
             downTime = FailoverTimeline.Span(least: 0, most: restart.at - restart.earliest)
         }
-        isPartlyUnobserved = incident.cause.kind == .restarted || gaps.contains { $0.until > incident.earliest }
+        isPartlyUnobserved =
+            incident.cause.kind == .restarted || unobservedPeriods.contains { $0.until > incident.earliest }
         guard queue.track == nil else { return }
         leaderlessTime = spans.last { $0.from >= incident.earliest }.map(FailoverTimeline.Span.init)
     }
@@ -237,8 +241,9 @@ extension FailoverTimeline.Span {
 }
 
 extension ClusterLog {
-    /// The time from an incident to its repair, or until now while a node is away. If the confirms of the beginning are no longer
-    /// kept by then, it is the time of the repair alone.
+    /// The time range from an incident to its repair, or until now while a node or link is still down. If the repair
+    /// comes so late that the confirms from the start of the incident are no longer kept, the range covers only the
+    /// repair.
     fileprivate func course(of incident: Incident, atLeast moment: ClosedRange<Double>) -> ClosedRange<Double> {
         let limit = isPolled ? .infinity : incident.at + Incident.repairSpan
         let isRepaired = nodes.allSatisfy { !$0.isAway } && cluster.cutLinks.isEmpty

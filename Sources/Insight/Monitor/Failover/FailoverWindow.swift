@@ -4,21 +4,22 @@ import WarrenDiagnosis
 package struct FailoverWindow: Hashable, Sendable {
     /// How much is shown before an incident, milliseconds.
     package static let before = Incident.lead
-    /// The first moment of an incident lasts this long.
+    /// How long the initial phase of an incident lasts, in milliseconds. A pause that begins in it belongs to the
+    /// incident.
     package static let after = Incident.reach
     /// The possible widths of a cell, milliseconds.
     static let zooms = [10.0, 20, 30, 40, 50, 60, 80] + decade + decade.map { $0 * 10 } + decade.map { $0 * 100 }
     private static let decade = [100.0, 120, 150, 200, 250, 300, 400, 500, 600, 800]
-    /// The part of the width before the incident.
+    /// At most this fraction of the window's width shows the time before the incident.
     private static let shareBefore = 0.3
     /// After a short outage this much is shown, so that the recovery is visible, milliseconds.
     private static let leastRecovery = 250.0
     /// Before and after a long incident, this share of its length is shown.
     private static let leadShare = 0.2
-    /// Cells are at least this share of the time between two polls. After a change, heartbeats are that much closer
-    /// together.
+    /// The minimum width of a cell, as a fraction of the time between two polls. Cells may be finer than the polls
+    /// because nodes are polled that much more often after a change.
     private static let finestShare = 0.2
-    /// A coarser precision than this does not widen the cells any further.
+    /// The cap on the precision that is used to compute the minimum width of a cell.
     private static let maxPrecision: Milliseconds = 1_000
     /// A live window covers at least this many times the precision.
     private static let minLivePolls = 30.0
@@ -38,24 +39,24 @@ package struct FailoverWindow: Hashable, Sendable {
     /// The time of the beginning of a cell.
     package func time(of place: Int) -> Double { start + Double(place) * cell }
 
-    /// The cell of a time; nil outside.
+    /// The index of the cell that contains `time`; nil if the time is outside the window.
     package func place(of time: Double) -> Int? {
         guard time >= start, time < end else { return nil }
         return Int((time - start) / cell)
     }
 
-    /// A window around an incident that shows an outage of `outage` milliseconds and the time after it. `precision` is
-    /// that of the times.
+    /// Creates a window around an incident that shows an outage of `outage` milliseconds and the recovery after it.
+    /// `precision` is how exact the recorded times are, in milliseconds.
     init(around incident: Double, outage: Double, count: Int, precision: Double) {
         let count = max(1, count)
-        let wanted = max(outage * (1 + Self.leadShare), outage + Self.leastRecovery)
+        let spanAfterIncident = max(outage * (1 + Self.leadShare), outage + Self.leastRecovery)
         func cellsBefore(_ cell: Double) -> Int {
             max(1, min(Int(max(Self.before, outage * Self.leadShare) / cell), Int(Double(count) * Self.shareBefore)))
         }
         cell =
             Self.zooms.first {
                 $0 >= min(precision, Self.maxPrecision) * Self.finestShare
-                    && $0 * Double(count - cellsBefore($0)) >= wanted
+                    && $0 * Double(count - cellsBefore($0)) >= spanAfterIncident
             }
             ?? Self.zooms[Self.zooms.count - 1]
         let places = cellsBefore(cell)
@@ -90,7 +91,8 @@ extension ClusterLog {
         let start = window.time(of: place)
         let end = window.time(of: place) + window.cell
         guard start < now else { return nil }
-        // A live window ends with the last whole bucket: its last cell shows the state now.
+        // A live window ends at the last complete bucket of confirms, just before now. Its last cell should still show
+        // the current state.
         let time = end + ConfirmTrack.width > now ? now : end - 0.001
         return time < known ?? -.infinity ? nil : time
     }

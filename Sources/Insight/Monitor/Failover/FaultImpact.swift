@@ -11,7 +11,8 @@ package struct FaultImpact: Hashable, Sendable {
     package var lacksMajority: [QueueID] = []
     /// Queues without replicas whose node stops serving clients.
     package var unavailable: [QueueID] = []
-    /// Those of them that are exclusive or not durable, and so are deleted with their messages if the node ends.
+    /// The ``unavailable`` queues that are exclusive or not durable, and so are lost with their messages if the node
+    /// stops.
     package var transient: [QueueID] = []
     /// Whether the fault leaves no node that reaches a majority of all nodes.
     package var stopsCluster = false
@@ -45,7 +46,8 @@ package struct FaultImpact: Hashable, Sendable {
         let members = queue.members ?? ([leader].compactMap { $0 } + mirrors)
         switch queue.type {
         case .quorum, .stream:
-            // A node may serve while its member does not: in maintenance, and soon after a start.
+            // A queue's member can be offline although its node is up, such as in maintenance mode or soon after a
+            // start.
             let missing = members.filter { queue.online?.contains($0) == false || before.drained.contains($0) }
             let before = before.without(missing)
             let after = after.without(missing)
@@ -73,7 +75,8 @@ package struct FaultImpact: Hashable, Sendable {
     }
 }
 
-/// Which nodes run, and which of them reach each other. Only direct links count, because replicas need them.
+/// Which nodes are running, and which of them can reach each other. Only direct links count, because replicas
+/// communicate directly.
 private struct Reach: Hashable {
     private let all: [String]
     private var alive: Set<String>

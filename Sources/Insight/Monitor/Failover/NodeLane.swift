@@ -57,18 +57,21 @@ struct LaneHistory {
         var phases: [(from: Double, phase: NodeLane.Phase)] = periods.flatMap { period in
             [(period.from, phase(period.state ?? .unknown))] + (period.end.map { [($0.at, .other)] } ?? [])
         }
-        // An unseen restart may have been at any time between the two looks.
+        // A restart that was not observed may have happened at any time between two polls, so mark that time as
+        // unknown.
         for restart in log.events where restart.kind == .restarted && restart.node == node.name {
             phases.removeAll { restart.earliest < $0.from && $0.from < restart.at && $0.phase == .other }
             phases += [(restart.earliest, .unknown), (restart.at, .other)]
         }
         phases.sort { $0.from < $1.from }
         if periods.first?.state == .starting { phases.insert((-.infinity, .down), at: 0) }
-        // If no event explains the current state, one is missing. An isolated Warren node keeps running until it
-        // notices.
-        let now = phase(node.state)
+        // If the last phase differs from the node's current state, an event is missing, so append the current phase.
+        // The exception is a cut-off node, because an isolated Warren node reports that it is running until it notices.
+        let currentPhase = phase(node.state)
         let last = phases.last?.phase ?? .other
-        if last != now, last != .cutOff || now != .other { phases.append((phases.isEmpty ? -.infinity : log.now, now)) }
+        if last != currentPhase, last != .cutOff || currentPhase != .other {
+            phases.append((phases.isEmpty ? -.infinity : log.now, currentPhase))
+        }
         return phases
     }
 
@@ -97,17 +100,18 @@ struct LaneHistory {
             }
         }
         let seen = queue.leaders.filter { seen in
-            guard let told = changes.last(where: { $0.from <= seen.from }) else {
+            guard let lastChange = changes.last(where: { $0.from <= seen.from }) else {
                 return changes.first.map { $0.from > seen.from } ?? true
             }
-            return told.leader != seen.leader
+            return lastChange.leader != seen.leader
         }
         changes += seen.map { ($0.from, $0.leader) }
         changes = changes.enumerated().sorted { ($0.element.from, $0.offset) < ($1.element.from, $1.offset) }
             .map(\.element)
         guard let first = changes.first, recording.knownSince() == nil else { return changes }
-        // A broker that records its timeline itself has events from before the first answer, but none of a queue that was not
-        // watched then. So its first known leader has led only since the last failure of a member.
+        // Work out who led before the first known change. A broker that records its own timeline has events from before
+        // the first poll, but none for a queue that was not watched then. So the first known leader of a replicated
+        // queue is extended into the past only if there is no sign of an election or of a failed member.
         guard first.leader != nil else { return [(-.infinity, before(first, queue, recording))] + changes }
         let isElected = recording.events.contains {
             $0.at == first.from && $0.isAbout(queue.id) && $0.kind != .available
@@ -119,8 +123,7 @@ struct LaneHistory {
         return [(-.infinity, first.leader)] + changes
     }
 
-    /// The leader before the first known change, if that change is the loss of the leader: the member that failed
-    /// shortly before.
+    /// Infers who led the queue before it lost its leader: the member that failed shortly before the loss.
     private static func before(
         _ incident: (from: Double, leader: String?), _ queue: ClusterLog.Queue, _ recording: ClusterLog
     ) -> String? {

@@ -2,7 +2,7 @@ import WarrenDiagnosis
 import WarrenManagementModel
 
 extension QueueLeadership {
-    /// Requests the queues one after another. A deleted queue is left out.
+    /// Reads the leadership of each queue, one request after another. A queue that has been deleted is left out.
     ///
     /// - Throws: Any error of the endpoint other than `notFound`.
     static func ask(_ endpoint: any Inspecting, about queues: [QueueID]) async throws(EndpointError)
@@ -20,7 +20,7 @@ extension QueueLeadership {
         return answers
     }
 
-    /// A listed queue together with what its members report, if the broker provides that.
+    /// Reads the leadership of a queue that is already loaded, adding its members' status if the broker provides that.
     static func ask(_ endpoint: any Inspecting, aboutListed queue: QueueInfo) async throws(EndpointError)
         -> QueueLeadership
     {

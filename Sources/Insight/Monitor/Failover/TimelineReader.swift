@@ -9,8 +9,9 @@ final class TimelineReader: Sendable {
     /// The queues that this console last wanted the endpoint to watch.
     private let lastWanted = Mutex<[QueueID]?>(nil)
 
-    /// The timeline since the last kept answer. An endpoint that does not watch `queues` gets a new watch list and is
-    /// asked again: an answer without these queues would drop their confirms from the recording.
+    /// Reads the part of the timeline since the last answer that was kept. If the endpoint does not watch `queues`,
+    /// this updates its watch list and reads again, because an answer without these queues would drop their confirms
+    /// from the recording.
     func read(
         _ source: any Inspecting, watching queues: [QueueID]?, since sinceKept: Duration?
     ) async throws(EndpointError) -> ClusterTimeline {
@@ -20,18 +21,18 @@ final class TimelineReader: Sendable {
         let missed = sinceKept.map { Int($0.components.seconds) + Self.marginSeconds } ?? ClusterTimeline.secondsMax
         let seconds = min(missed, ClusterTimeline.secondsMax)
         var answer = try await endpoint.timeline(seconds: seconds)
-        let told = lastWanted.withLock { $0 }
+        let previousChoice = lastWanted.withLock { $0 }
         // While the console shows no timeline, or has not chosen queues yet, leave the watch list alone: another
         // console may use the list.
-        if let queues, told != nil || !queues.isEmpty {
+        if let queues, previousChoice != nil || !queues.isEmpty {
             let watched = answer.watched
-            // Queues of another console stay on the list while there is room. Without room only a new choice replaces
-            // them. Otherwise two consoles would replace the list at every poll; so the one that chose first takes over
-            // the queues of the other (`WatchList.adopt`).
-            let others = watched.filter { !queues.contains($0) && told?.contains($0) != true }
+            // Keep another console's queues on the list if they fit. If they do not fit, replace them only when this
+            // console's choice has changed, or two consoles would overwrite each other's list at every poll. The
+            // console whose queues were replaced then adopts the other's (`WatchList.adopt`).
+            let others = watched.filter { !queues.contains($0) && previousChoice?.contains($0) != true }
             let list = (queues + others).prefix(ClusterTimeline.watchedMax)
             let hasRoom = queues.count + others.count <= ClusterTimeline.watchedMax
-            if told != queues || hasRoom, Set(list) != Set(watched) {
+            if previousChoice != queues || hasRoom, Set(list) != Set(watched) {
                 try await endpoint.watch(Array(list))
                 answer = try await endpoint.timeline(seconds: seconds)
             }
@@ -48,7 +49,7 @@ extension ClusterTimeline {
     /// The queues that the endpoint watches, also for other consoles.
     var watched: [QueueID] { queues.map { QueueID(vhost: $0.vhost, name: $0.name) } }
 
-    /// Removes the other queues and their events, and puts these in order.
+    /// Keeps only the `wanted` queues, in that order, and removes the events of the other queues.
     fileprivate mutating func keep(_ wanted: [QueueID]) {
         let others = Set(watched).subtracting(wanted)
         events.removeAll { event in

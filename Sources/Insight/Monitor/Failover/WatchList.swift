@@ -6,15 +6,16 @@ package import WarrenManagementModel
 /// chose none, the replicated queues with the most traffic follow, and some classic ones. A queue that the user added
 /// always keeps its place.
 struct WatchList: Hashable, Sendable {
-    /// The choice is made again for this many queue lists with traffic, because the first rates arrive one by one.
+    /// The automatic choice is made afresh for the first this many queue lists that show traffic, because the queues'
+    /// rates do not all appear at once.
     static let settling = 5
     /// If a queue with publishes has no confirm for this long, its publishers do not use confirms, and its timeline
     /// would be empty.
     static let silence: Milliseconds = 5_000
     /// A queue on another node is preferred if its rate is at least 1/`spreadFactor` of the busiest queue's.
     private static let spreadFactor = 10.0
-    /// Above this number of leaders and rates, only those of listed or watched queues are kept. A console that
-    /// shows a part of the queues does not learn which ones are gone.
+    /// Once more than this many leaders and rates are remembered, only those of listed or watched queues are kept. The
+    /// limit is needed because a console that lists only some queues cannot tell which ones were deleted.
     static let maxRemembered = 20_000
 
     /// How many queues are watched if the user chose none.
@@ -26,10 +27,11 @@ struct WatchList: Hashable, Sendable {
     private var removed: Set<QueueID> = []
     /// Queues that the last incident hit: those that are down, then those that lost their leader.
     private var hit: [QueueID] = []
-    /// Those of them that are watched. They keep their places, or the end of their outage would not be seen.
+    /// The queues in `hit` that are already watched. They stay on the list, so that the end of their outage is seen.
     private var followed: Set<QueueID> = []
     /// The leader of each queue while all nodes were up.
     private var leaders: [QueueID: String] = [:]
+    /// The automatic choice, which is used if the user has chosen no queues.
     private var offered: [QueueID] = []
     /// Quorum queues that together have a member on every node, so that their statuses cover the whole cluster.
     private var witnesses: [QueueID] = []
@@ -65,8 +67,9 @@ struct WatchList: Hashable, Sendable {
         chosen = queues
     }
 
-    /// Another console has chosen queues since, and the endpoint has no room for those of both. Takes over its queues,
-    /// and keeps only those that the user added here. Returns whether that changed the list.
+    /// Takes over the queues that another console has chosen, when the endpoint cannot watch the queues of both
+    /// consoles. Of this console's choice, only the queues that the user added remain. Returns whether the list
+    /// changed.
     mutating func adopt(queuesOf others: [QueueID]) -> Bool {
         let before = queues
         offered = others
@@ -75,7 +78,8 @@ struct WatchList: Hashable, Sendable {
         return queues != before
     }
 
-    /// Finds the queues in a list that are hit by the nodes that are down. They stay first until the next incident.
+    /// Finds the listed queues that are affected by the nodes that are down. These queues stay at the top of the watch
+    /// list until the next incident.
     mutating func findAffected(_ listed: [QueueInfo], down: Set<String>) {
         var lost: [QueueInfo] = []
         for place in listed.indices where listed[place].exclusive != true {
@@ -93,7 +97,7 @@ struct WatchList: Hashable, Sendable {
         if ids.isEmpty || isEarlierIncident { return }
         followed = ids.intersection(queues)
         lost.sort { $0.id < $1.id }
-        // Queues that are stopped come first: the other replicated queues elect a new leader.
+        // Stopped queues come first, because the remaining queues are replicated and only need to elect a new leader.
         func isStopped(_ queue: QueueInfo) -> Bool { queue.isDown || !queue.isReplicated }
         hit = (lost.filter(isStopped) + lost.filter { !isStopped($0) }).map(\.id)
     }
@@ -147,7 +151,8 @@ struct WatchList: Hashable, Sendable {
         if Set(next) != Set(offered) { offered = next }
     }
 
-    /// Prefers the queues that are watched anyway. A part of the list can only add to the witnesses.
+    /// Updates `witnesses`, preferring queues that are watched anyway. A partial list is used only if it contains all
+    /// current witnesses.
     private mutating func chooseWitnesses(among listed: [QueueInfo], isAll: Bool) {
         let replicated = listed.filter { $0.type == .quorum && $0.members?.count ?? 0 > 1 }
         guard isAll || witnesses.allSatisfy({ id in replicated.contains { $0.id == id } }) else { return }
@@ -163,23 +168,25 @@ struct WatchList: Hashable, Sendable {
     private func best(_ candidates: [QueueInfo], beside kept: [QueueID]) -> [QueueID] {
         let others = candidates.filter { !kept.contains($0.id) }.sorted { isBetter($0, $1) }
         let replicated = others.filter(\.isReplicated)
-        let alone = others.filter { !$0.isReplicated }
-        let top = alone.first { hasConfirmedTraffic($0) }.map(rate) ?? 0
-        let hasAlone = candidates.contains { !$0.isReplicated && kept.contains($0.id) }
-        var room = places - kept.count
-        var picked = Array(replicated.filter { !silent.contains($0.id) }.prefix(room - (top > 0 && !hasAlone ? 1 : 0)))
-        room -= picked.count
+        let unreplicated = others.filter { !$0.isReplicated }
+        let topUnreplicatedRate = unreplicated.first { hasConfirmedTraffic($0) }.map(rate) ?? 0
+        let keepsUnreplicated = candidates.contains { !$0.isReplicated && kept.contains($0.id) }
+        var freePlaces = places - kept.count
+        var picked = Array(
+            replicated.filter { !silent.contains($0.id) }
+                .prefix(freePlaces - (topUnreplicatedRate > 0 && !keepsUnreplicated ? 1 : 0)))
+        freePlaces -= picked.count
         var nodes = Set((picked + candidates.filter { kept.contains($0.id) }).compactMap { $0.leader ?? $0.node })
-        var rest = alone + replicated.filter { silent.contains($0.id) }
-        while room > 0, !rest.isEmpty {
+        var rest = unreplicated + replicated.filter { silent.contains($0.id) }
+        while freePlaces > 0, !rest.isEmpty {
             let elsewhere = rest.firstIndex { queue in
-                hasConfirmedTraffic(queue) && rate(queue) * Self.spreadFactor >= top
+                hasConfirmedTraffic(queue) && rate(queue) * Self.spreadFactor >= topUnreplicatedRate
                     && queue.node.map { !nodes.contains($0) } ?? false
             }
             let next = rest.remove(at: elsewhere ?? 0)
             if let node = next.node { nodes.insert(node) }
             picked.append(next)
-            room -= 1
+            freePlaces -= 1
         }
         return picked.map(\.id)
     }

@@ -3,14 +3,15 @@ import WarrenDiagnosis
 /// How the ready messages of a queue have changed over the last minute.
 package struct BacklogTrend: Sendable {
     private static let window = Duration.seconds(Backlog.period)
-    /// Three of RabbitMQ's samples, which are about five seconds apart.
+    /// The minimum time that the samples must span. It covers three of RabbitMQ's samples, which are about five seconds
+    /// apart.
     private static let minSpan = Duration.seconds(9)
 
     /// The ready messages in the newest sample.
     package let ready: Double
     /// The change in messages per second.
     package let rate: Double
-    /// Whether each third of the time went the same way. A burst is not steady.
+    /// Whether the backlog moved in the same direction in each third of the period, which a burst does not.
     package let isSteady: Bool
     /// The seconds until the queue is empty or, if it grows, full. Nil without a steady trend, and beyond a day.
     package private(set) var secondsLeft: Double?

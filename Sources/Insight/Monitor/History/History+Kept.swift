@@ -27,7 +27,7 @@ extension QueuePoint {
 }
 
 extension TrackedObject {
-    /// The point of a sample that the broker has kept of this object.
+    /// Converts a sample from the broker's own history of this object to a chart point.
     func point(_ sample: KeptSample, at time: Duration) -> ObjectPoint {
         let figures = sample.figures
         return switch self {
@@ -45,12 +45,12 @@ extension TrackedObject {
 }
 
 extension Ring {
-    /// The ring with earlier points in the places where it has none. A point of its own is better: a kept sample
-    /// may lack figures.
+    /// Returns a copy of the ring with its gaps filled from `points`. Existing points take precedence, because a sample
+    /// from the broker's history may lack some figures.
     func filled(with points: [Element], time: (Element) -> Duration) -> Ring {
-        // Half the time between two samples of a broker.
+        // Points closer than this count as the same sample. It is half of the broker's sampling interval.
         let near = Duration.milliseconds(2_500)
-        // The newest point stays the one that the lists show.
+        // Add only older points, so that the newest point still matches what the lists show.
         let end = last.map(time)
         let earlier = points.filter { point in end.map { time(point) < $0 } ?? true }
         let added = earlier.filter { point in

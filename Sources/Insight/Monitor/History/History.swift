@@ -15,7 +15,8 @@ package struct History: Sendable {
     private static let hourCapacity = 720
     /// Samples kept of each other object.
     package static let objectCapacity = 60
-    /// Queues kept: one page of the largest size, and the rows of a screen that are not on that page.
+    /// The maximum number of queues with a history: enough for the largest page, plus visible rows that are not on that
+    /// page.
     package static let queueLimit = 600
 
     /// The overview's samples, oldest first.
@@ -55,7 +56,7 @@ package struct History: Sendable {
         }
     }
 
-    /// Adds the samples that the broker has kept, for the times of which this history has none.
+    /// Fills the gaps in this history with the samples that the broker has kept.
     mutating func record(kept samples: [KeptSample], of subject: ChartSubject, at now: Duration) {
         func fill(_ tracked: TrackedObject) {
             let points = samples.map { tracked.point($0, at: now - $0.age) }
@@ -65,6 +66,7 @@ package struct History: Sendable {
         case .overview:
             overview = overview.filled(with: samples.map { OverviewPoint($0, at: now - $0.age) }, time: \.time)
         case .queue(let id), .queueHour(let id):
+            // Only one queue at a time keeps an hour of samples, so shrink the history of the previous one.
             if subject != .queue(id), queueWithHour != id {
                 queueWithHour.map { queues[$0]?.resize(to: History.queueCapacity) }
                 queueWithHour = id
@@ -80,14 +82,14 @@ package struct History: Sendable {
         }
     }
 
-    /// Adds the ready messages that the broker has kept of a listed queue, so that its trend is known from the start.
+    /// Adds the broker's past counts of ready messages for a listed queue, so that its trend is known from the start.
     mutating func record(past: KeptCounters, of id: QueueID, at now: Duration) {
         guard queues[id] != nil else { return }
         queueUpdates += 1
         queues[id]?.record(pastReady: past.figures["messages_ready"] ?? [], at: now)
     }
 
-    /// Adds the samples of a state that are newer than those of the one before, to make a history from a recording.
+    /// Rebuilds a history from a recording, by adding the samples of `state` that `earlier` did not have yet.
     package mutating func replay(_ state: MonitorState, after earlier: MonitorState?) {
         if let (overview, time) = state.overview.news(since: earlier?.overview) { _ = record(overview, at: time) }
         if let (nodes, time) = state.nodes.news(since: earlier?.nodes) { record(nodes: nodes, at: time) }
@@ -134,7 +136,8 @@ package struct History: Sendable {
         return sample
     }
 
-    /// Returns the queue's statistics only if rates were filled in, so that a long list is otherwise not copied.
+    /// Records a sample. Returns the queue's statistics if rates had to be filled in, and otherwise nil, so that the
+    /// caller does not copy a long list needlessly.
     private mutating func record(_ sample: QueueInfo, at time: Duration, mayAmend: Bool) -> MessageStats? {
         guard !isFull || queues[sample.id] != nil else { return nil }
         queueUpdates += 1

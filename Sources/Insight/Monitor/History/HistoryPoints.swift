@@ -54,7 +54,8 @@ package struct QueuePoint: Hashable, Sendable {
     @Figure package var readyGrowth: Double?
     /// Whether the rates were not requested, because the queue was off the screen (see ``CountedQueues``).
     package var hasOnlyCounts = false
-    /// The ``Ring/lastAckTime`` of the earlier points. That time may be older than every point that is still kept.
+    /// The ring's ``Ring/lastAckTime`` when this point was added. It is carried along so that it outlives the point
+    /// that had the ack.
     var lastAckTime: Duration?
 
     init(_ queue: QueueInfo, at time: Duration) {
@@ -73,13 +74,14 @@ package struct QueuePoint: Hashable, Sendable {
 }
 
 extension Ring<QueuePoint> {
-    /// When the queue last had an ack or nothing to acknowledge; else when it was first seen. Nil without points.
+    /// The last time at which the queue had an ack or no unacknowledged messages. If that never happened, the time at
+    /// which the queue was first seen. Nil if there are no points.
     package var lastAckTime: Duration? {
         last { ($0.ack ?? 0) > 0 || $0.unacknowledged == 0 }?.time
             ?? lazy.map { $0.lastAckTime ?? $0.time }.min()
     }
 
-    /// Adds the newest point, which remembers the last ack.
+    /// Appends a point, and stores the time of the last ack in it.
     mutating func record(_ point: QueuePoint) {
         var point = point
         point.lastAckTime = lastAckTime
@@ -95,7 +97,7 @@ package struct Figure: Hashable, Sendable {
     /// NaN counts as missing.
     package init(wrappedValue: Double?) { bits = (wrappedValue ?? .nan).bitPattern }
 
-    /// The number.
+    /// The number; nil if it is missing.
     package var wrappedValue: Double? {
         get { Double(bitPattern: bits).isNaN ? nil : Double(bitPattern: bits) }
         set { self = Figure(wrappedValue: newValue) }

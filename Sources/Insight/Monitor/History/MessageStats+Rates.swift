@@ -24,7 +24,7 @@ extension MessageStats {
             if span < Self.shortestSpan {
                 self[keyPath: path]?.rate = before.rate
             } else if now.value >= before.value {
-                // As floating point: the difference of two arbitrary counters may not fit an integer.
+                // Subtract as floating point, because the difference of two arbitrary counters may overflow an integer.
                 self[keyPath: path]?.rate = (Double(now.value) - Double(before.value)) / (span / .seconds(1))
             }
         }

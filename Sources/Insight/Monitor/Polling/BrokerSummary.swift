@@ -25,9 +25,9 @@ package struct BrokerSummaryReader: Sendable {
     /// The time between two summaries of a broker that answers fast.
     package static let interval = PollingLimits.minRemoteListInterval
 
-    /// The endpoint that answered last is asked first.
+    /// The index of the endpoint to ask first, which is the one that answered last.
     private var place = 0
-    /// For the rates of a broker that gives only counters.
+    /// The previous sample, from which rates are computed if the broker reports only counters.
     private var history = History()
     /// How long the broker took for the figures of the last summary, without the login.
     private var replyTime = Duration.zero

@@ -10,7 +10,8 @@ struct Contact: Sendable {
     @Indirect private(set) var broker: EndpointCapabilities?
     /// Whether the endpoint in use has reported its capabilities. Until then it is asked nothing else.
     private(set) var isConnected = false
-    /// Whether ``broker`` comes from a first look at the nodes, because no overview has come yet.
+    /// Whether ``broker`` is provisional: it was inferred from the nodes' first answers, because the overview has not
+    /// arrived yet.
     private(set) var isAssuming = false
     /// The connections that were lost or refused since the last answer, over all endpoints.
     private var failures = 0
@@ -21,7 +22,7 @@ struct Contact: Sendable {
         endpointCount = endpoints
     }
 
-    /// Nil while it is connected.
+    /// The status to show while no endpoint is connected; nil once one is.
     var status: MonitorStatus? {
         guard !isConnected else { return nil }
         guard let error, failures >= endpointCount else { return .connecting }
@@ -37,13 +38,14 @@ struct Contact: Sendable {
         failures = 0
     }
 
-    /// Continues without the answer to the first request, which has stalled.
+    /// Continues with provisional capabilities, because the first request to the endpoint has stalled.
     mutating func assume(_ broker: EndpointCapabilities) {
         self.broker = broker
         isAssuming = true
     }
 
-    /// Asks an endpoint for its capabilities. It may be the same one, as after an upgrade.
+    /// Switches to the endpoint at index `other`, so that its capabilities are requested next. It may be the current
+    /// endpoint, for example after an upgrade.
     mutating func turn(to other: Int) {
         if other == endpoint { isAssuming = false }
         endpoint = other
@@ -57,11 +59,12 @@ struct Contact: Sendable {
         // While all nodes are down, the cluster in this process still reports its faults and its timeline.
         case (_, .unreachable) where broker?.isEmbedded == true && broker?.injectsFaults == true: false
         case (_, .timedOut) where precautions.holdsLists: false
-        // There is no other endpoint, and this one may still send its timeline: a Warren whose node is paused answers
-        // everything else with 503.
+        // Keep the only endpoint, because it may still send its timeline. A Warren whose node is paused answers all
+        // other requests with 503.
         case (.overview, .server) where endpointCount == 1: false
         case (.overview, _): error.isUnanswered
-        // A proxy may cut off one long list, and pass the others.
+        // A closed connection alone is not enough, because a proxy may cut off one long list and let the others
+        // through.
         case (_, .unreachable(_, .connectionClosed, _)): precautions.holdsLists
         case (_, .unreachable): true
         default: false

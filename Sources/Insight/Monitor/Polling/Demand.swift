@@ -1,7 +1,7 @@
 import WarrenDiagnosis
 import WarrenManagementModel
 
-/// What the console shows, and the needs that follow from it.
+/// What the console currently shows, from which the monitor derives the queries to poll (see ``Need``).
 struct Demand: Equatable, Sendable {
     /// The order in which resources that are due together are requested.
     private static let order: [Resource] = [
@@ -17,7 +17,8 @@ struct Demand: Equatable, Sendable {
     private(set) var opened: DetailTarget?
     private(set) var isPaused = false
     private(set) var isResting = false
-    /// Only the channels report unconfirmed publishes, whose chart on the overview should have no gaps.
+    /// Once shown, the channels stay polled. Only they report unconfirmed publishes, and the overview's chart of those
+    /// should have no gaps.
     private var hasShownChannels = false
 
     init(interval: Duration, visible: Set<Resource>, page: QueuePageRequest) {
@@ -42,7 +43,8 @@ struct Demand: Equatable, Sendable {
         }
     }
 
-    /// The header shows the totals and the nodes on every panel.
+    /// Whether a resource is on the screen. The overview and the nodes always are, because the header shows them. So
+    /// are the selected queue and the open object, if any.
     func isOnScreen(_ resource: Resource) -> Bool {
         visible.contains(resource) || [.overview, .nodes, .queue, .detail].contains(resource)
     }
@@ -67,7 +69,8 @@ struct Demand: Equatable, Sendable {
         }
         if broker.counting != .off {
             var pace = listPace(broker)
-            // Together, the rows may cost as much as one list.
+            // Each row is a separate request. Scale the pace so that all rows together cost the broker as much as one
+            // list.
             pace.costFactor *= focus.rows.count
             needs += focus.rows.map { Need(query: .queue($0), priority: .rows, pace: pace) }
         }
@@ -79,7 +82,7 @@ struct Demand: Equatable, Sendable {
 
     private func isPolled(_ resource: Resource) -> Bool {
         switch resource {
-        // The report of a failover needs the time before it.
+        // Poll these even while hidden, because a failover report needs data from before the failure.
         case .queues, .vhosts, .faults, .timeline: true
         case .channels: hasShownChannels
         default: isOnScreen(resource)
@@ -91,7 +94,7 @@ struct Demand: Equatable, Sendable {
         return isOnScreen(resource) ? .screen : .background
     }
 
-    /// Nil if there is nothing to ask.
+    /// The query that reads a resource; nil if there is nothing to request, such as when no queue is selected.
     private func query(for resource: Resource, _ broker: Circumstances) -> Query? {
         let isShared = broker.shared.contains(resource)
         let vhost = isShared ? nil : page.vhost
@@ -121,15 +124,15 @@ struct Demand: Equatable, Sendable {
         var pace = paceWhileShown(of: resource, broker)
         if isCostly(resource, broker) { pace.costFactor = PollingLimits.longListCostFactor }
         guard !isOnScreen(resource) else { return pace }
-        // In whole seconds, so that it stays in step with what is shown.
+        // Round to whole seconds, so that a hidden resource is polled in step with the visible ones.
         let slower = (pace.interval * PollingLimits.hiddenFactor).rounded(.down, to: .seconds(1))
         pace.interval = max(pace.interval, min(slower, PollingLimits.maxInterval))
         pace.costFactor *= PollingLimits.hiddenFactor
         return pace
     }
 
-    /// Whether a resource may be read less often. The counts may, because the visible rows are read in between. A page
-    /// of queues may not.
+    /// Whether a resource is costly enough to be read less often. For the queues this applies only to the counts,
+    /// because the visible rows are then refreshed separately.
     private func isCostly(_ resource: Resource, _ broker: Circumstances) -> Bool {
         guard resource != .queues else { return broker.counting != .off }
         return broker.long.contains(resource) && !broker.capabilities.isEmbedded
@@ -148,7 +151,7 @@ struct Demand: Equatable, Sendable {
         case .queues, .exchanges, .connections, .channels: return listPace(broker)
         case .wiring: return listPace(broker, atMostEvery: PollingLimits.wiringInterval)
         case .declared(let key):
-            // Its answer takes long to compute, also in this process.
+            // `minInterval` applies to the embedded broker too, because the list is just as slow to compute there.
             var pace = listPace(broker)
             pace.interval = max(pace.interval, key.minInterval)
             return pace
@@ -158,13 +161,14 @@ struct Demand: Equatable, Sendable {
                 interval: broker.capabilities.isEmbedded
                     ? PollingLimits.embeddedTimelineInterval : PollingLimits.remoteTimelineInterval)
         case .leadership:
-            // A leader is not a statistic: each answer has the current one.
-            let least = followsFailover(broker) ? PollingLimits.leadershipInterval : PollingLimits.minRemoteListInterval
-            // RabbitMQ writes a line to its log for each request, and each queue is one.
+            // The statistics interval does not apply, because each answer has the current leader.
+            let minInterval =
+                followsFailover(broker) ? PollingLimits.leadershipInterval : PollingLimits.minRemoteListInterval
+            // RabbitMQ logs a line for each of these requests, and there is one request per queue, so limit their rate.
             let logging: Duration =
                 broker.capabilities.product == .rabbitMQ
                 ? PollingLimits.loggedRequestInterval * (broker.watched.count + 1) : .zero
-            return Pace(interval: max(interval, least, logging))
+            return Pace(interval: max(interval, minInterval, logging))
         }
     }
 
@@ -172,7 +176,7 @@ struct Demand: Equatable, Sendable {
         visible.contains(.timeline) || broker.capabilities.isEmbedded
     }
 
-    /// For a list that can be long, which is expensive for a remote broker.
+    /// The pace for a list that can be long, and is therefore expensive for a remote broker.
     private func listPace(_ broker: Circumstances, atMostEvery least: Duration = .zero) -> Pace {
         let usual = max(interval, broker.capabilities.statisticsInterval)
         guard !broker.capabilities.isEmbedded else { return Pace(interval: usual) }

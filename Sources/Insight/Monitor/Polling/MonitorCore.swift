@@ -2,8 +2,9 @@ import WarrenDiagnosis
 import WarrenDrillModel
 import WarrenManagementModel
 
-/// The monitor without a clock or sockets. It connects the parts: ``Demand`` and ``Survey`` say what they need, the
-/// ``Scheduler`` sends it, and the answers go to the ``Store``, the ``ClusterWatch`` and the ``Survey``.
+/// The monitor's logic, without a clock or sockets. ``Demand`` and ``Survey`` state which queries they need, the
+/// ``Scheduler`` decides when to send them, and the answers go to the ``Store``, the ``ClusterWatch`` and the
+/// ``Survey``.
 struct MonitorCore: Sendable {
     enum Event: Sendable {
         case command(MonitorCommand)
@@ -20,13 +21,13 @@ struct MonitorCore: Sendable {
         var requests: [Scheduler.Request] = []
         /// Ask these, and report each answer with ``Event/heard(_:_:)``.
         var questions: [NodeWatch.Question] = []
-        /// Send ``Event/woken`` at this time, instead of at any time named before.
+        /// When to send ``Event/woken``. This replaces any time from an earlier output.
         var wakeAt: Duration?
-        /// Whether to pass ``MonitorCore/state`` on. Only then do all its parts agree.
+        /// Whether to publish ``MonitorCore/state`` now. The state is only consistent when this is true.
         var publishes = false
     }
 
-    /// All that the lists of the panels and of the diagnosis depend on.
+    /// The inputs from which `listNeeds` is computed. The needs are recomputed when these inputs change.
     private struct Basis: Equatable {
         let demand: Demand
         let broker: Circumstances
@@ -46,7 +47,7 @@ struct MonitorCore: Sendable {
     private var listNeeds: [Need] = []
     /// When the next sample on the screen turns stale.
     private var nextExpiry: Duration?
-    /// When the oldest request was sent whose queues the ``ClusterWatch`` has not seen yet.
+    /// When the oldest single-queue request was sent whose answer has not been passed to the ``ClusterWatch`` yet.
     private var queuesAskedAt: Duration?
 
     var state: MonitorState { store.state }
@@ -70,7 +71,7 @@ struct MonitorCore: Sendable {
     mutating func apply(_ event: Event, at now: Duration) -> Output {
         let before = headline
         store.state.time = now
-        // While the console is paused, the log of the cluster stands still too.
+        // While the console is paused and no request is in flight, the cluster log's clock does not advance.
         if !demand.isPaused || !scheduler.inFlight.isEmpty { cluster.advance(to: now, store.state) }
         handle(event, at: now)
 
@@ -102,7 +103,7 @@ struct MonitorCore: Sendable {
         (store.state.cluster.nodes, store.state.clusterLog.events.last, contact.status)
     }
 
-    /// When the state changes just because no answer has come.
+    /// The times at which the state must be updated even if no answer arrives.
     private var reviewTimes: [Duration] {
         demand.isPaused ? [] : [nextExpiry, survey?.nextEvaluation].compactMap { $0 }
     }
@@ -123,7 +124,7 @@ struct MonitorCore: Sendable {
                 publisher.noteAnswerOfNode(at: now)
             }
         case .probed(let reading):
-            // The list of queues shows who leads those of the probe.
+            // Refresh when the probe's queues change, because their leaders are read from the queue list.
             if reading.queues.count != store.state.probe?.queues.count || reading.hasEnded { follow(.refresh, at: now) }
             store.state.probe = reading
             cluster.follow(reading)
@@ -139,7 +140,7 @@ struct MonitorCore: Sendable {
                 guard let pace = need.pace, let interval else {
                     return need.query == .capabilities || need.resource == .detail
                 }
-                // A hidden list that is too costly for its usual interval waits for its turn.
+                // Do not refresh a background list whose interval has been stretched because the list is costly.
                 return need.priority < .background || interval <= pace.interval
             }
         case .list(let request) where request.vhost.exact != demand.page.vhost.exact:
@@ -168,7 +169,7 @@ struct MonitorCore: Sendable {
         case .success(let answer):
             guard let request = scheduler.finish(id, replyTimes: replyTimes, work: answer.work, at: now) else { return }
             receive(answer, to: request, at: now)
-            // Most looks at single clients can wait for the next refresh.
+            // Most answers about a single client are not urgent, so they are published with the next refresh.
             if case .object = query, survey?.hasNews == false { return }
             publisher.noteAnswer(to: request.need, isFirst: isFirst, at: now)
         case .failure(let error):
@@ -182,7 +183,7 @@ struct MonitorCore: Sendable {
         switch answer {
         case .capabilities(let broker): contact.connect(to: broker)
         case .queue: queuesAskedAt = min(queuesAskedAt ?? now, request.sentAt)
-        // The pace of the list depends on whether the broker has it.
+        // Clear `basis` to recompute the needs, because a list's pace depends on whether the broker provides that list.
         case .absent: basis = nil
         case .readings where request.need.pace != nil: basis = nil
         default: break
@@ -204,11 +205,11 @@ struct MonitorCore: Sendable {
             updateNeeds(at: now)
             return scheduler.postpone(.capabilities, until: now + wait)
         }
-        // A slow list does not mean that the broker is in trouble, so check the overview.
+        // One slow list does not prove that the broker is in trouble, so request the overview to find out.
         if error.isUnanswered, query != .overview, scheduler[.overview].error == nil {
             scheduler.refresh(at: now) { need, _ in need.query == .overview }
         }
-        // While a node is silent, the list of nodes is the way to learn that it is back.
+        // Do not back off from the node list, because it is how the monitor learns that a silent node is back.
         if query == .nodes, error.isUnanswered { scheduler.postpone(.nodes, until: now) }
         store.receive(error, to: query, demand, at: now)
         survey?.receive(error, to: query, at: now)
@@ -285,7 +286,8 @@ struct MonitorCore: Sendable {
 }
 
 extension Answer {
-    /// How long the broker has taken for an answer that may not come from the management API.
+    /// How long the broker took to count its queues. The counts may come from Prometheus instead of the management API,
+    /// so they carry their own reply time.
     fileprivate var work: Duration? {
         if case .counts(let counted?) = self { counted.counts.replyTime } else { nil }
     }

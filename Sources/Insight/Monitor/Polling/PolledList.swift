@@ -12,7 +12,7 @@ package import WarrenManagementModel
 package struct PolledList<Value: Sendable>: Sendable {
     let key: ListKey
 
-    /// Keep a list in a constant: two declarations are two lists, even with the same name.
+    /// Declares a list. Store it in a constant, because each instance is a separate list, even with the same name.
     ///
     /// - Parameters:
     ///   - name: Lists that are due together are requested in the order of their names.
@@ -44,7 +44,7 @@ package struct PolledList<Value: Sendable>: Sendable {
     private init(_ key: ListKey) { self.key = key }
 }
 
-/// The identity of a ``PolledList``, whose type of value only its panel knows.
+/// The type-erased identity of a ``PolledList``. Only the panel that declares the list knows its value type.
 package final class ListKey: Hashable, Sendable {
     /// Puts an answer into the state.
     typealias Delivery = @Sendable (inout MonitorState, _ now: Duration) -> Void
@@ -69,7 +69,7 @@ package final class ListKey: Hashable, Sendable {
     package func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
 }
 
-/// The stored answer of a ``PolledList``. Only that list can write or read it, so its type always fits.
+/// The type-erased answer of a ``PolledList``. Only that list can write or read it, so the cast back always succeeds.
 struct ListValue: Sendable {
     fileprivate let value: any Sendable
     let rowCount: Int

@@ -42,7 +42,7 @@ package final class PollingClient: Sendable {
     ///   - interval: The refresh interval. It is at least ``PollingLimits/minInterval``.
     ///   - visible: The resources that are on the screen at first.
     ///   - queues: The first page of queues to request.
-    ///   - countsQueues: If false, the broker makes the page of queues however many there are. See ``CountedQueues``.
+    ///   - countsQueues: If false, the broker always does the paging, even with many queues. See ``CountedQueues``.
     ///   - asksNodes: If false, the states of the nodes come only from the list of nodes.
     ///   - diagnosis: If nil, ``MonitorState/problems`` stays empty.
     ///   - publish: Receives each new state.
@@ -76,7 +76,7 @@ package final class PollingClient: Sendable {
         inbox.yield(.command(command))
     }
 
-    /// Starts a probe with a name, or with nil only ends the running one. Returns after the old probe has ended.
+    /// Ends the running probe, and starts `probe` unless it or `name` is nil. Returns after the old probe has ended.
     package func probe(_ probe: (any ConfirmProbing)?, named name: QueueID?) async {
         let inbox = inbox
         let origin = origin
@@ -101,7 +101,8 @@ package final class PollingClient: Sendable {
             var timer: (time: Duration, task: Task<Void, Never>)?
             inbox.yield(.started)
             for await event in events {
-                // Filtering all queues may take longer than typing the next letter.
+                // Skip a focus that has been superseded, because filtering all queues may take longer than typing the
+                // next letter.
                 if case .command(.focus(let focus)) = event, focus != latestFocus.withLock({ $0 }) { continue }
                 let now = now
                 let output = core.apply(event, at: now)

@@ -14,15 +14,16 @@ package enum PollingLimits {
     package static let maxInterval: Duration = .seconds(60)
     /// A remote list's interval is at least this many times its cost. See ``Pace/costFactor``.
     static let listCostFactor = 10
-    /// The same for the counts of all queues, and for a list that does not fit one page.
+    /// Replaces ``listCostFactor`` for the counts of all queues, and for a list that does not fit on one page.
     static let longListCostFactor = 40
-    /// The shortest interval for the counts of all queues from the management API. They decide only the order of the rows.
+    /// The shortest interval for reading the counts of all queues from the management API. It can be long because the
+    /// counts only determine the order of the rows.
     static let minListedCountsInterval: Duration = .seconds(15)
-    /// Figures of a row that are older than this are dropped.
+    /// How long ``CountedList`` keeps the details of a queue that was read individually.
     static let detailsLifetime: Duration = .seconds(90)
-    /// Above this number of rows with figures, only those of the page keep them.
+    /// If ``CountedList`` has details for more queues than this, it keeps only those of the current page.
     static let maxDetails = 2_000
-    /// Every interval is at least this many times the cost of an answer.
+    /// Every interval is at least this many times the time that the broker needs for an answer.
     static let costFactor = 2
     /// How often the timeline of the engine in this process is requested.
     package static let embeddedTimelineInterval: Duration = .milliseconds(250)
@@ -32,7 +33,7 @@ package enum PollingLimits {
     static let wiringInterval: Duration = .seconds(20)
     /// The shortest interval for the leaders of queues.
     static let leadershipInterval: Duration = .seconds(1)
-    /// The time allowed for each request that RabbitMQ writes to its log.
+    /// The minimum average time between requests for which RabbitMQ writes a line to its log.
     static let loggedRequestInterval: Duration = .milliseconds(500)
     /// How many times less often a resource is requested while hidden.
     static let hiddenFactor = 5
@@ -42,9 +43,10 @@ package enum PollingLimits {
     static let refusedRetry: Duration = .seconds(30)
     /// The wait after a broker has throttled a request without naming a time.
     static let throttledRetry: Duration = .seconds(2)
-    /// A query that is needed once is tried again after this time, and each further failure adds as much.
+    /// The wait before a failed one-off query is retried, multiplied by the number of failures so far.
     static let singleRetry: Duration = .seconds(15)
-    /// The same for a repeated query without an answer, unless its interval is shorter.
+    /// The wait before an unanswered periodic query is retried, multiplied by the number of failures so far. The
+    /// query's normal interval is used if that is shorter.
     static let listRetry: Duration = .seconds(5)
     /// A sample is stale once it is older than this many intervals.
     static let missedRefreshes = 2

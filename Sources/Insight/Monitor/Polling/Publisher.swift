@@ -1,17 +1,19 @@
-/// Decides when a state is published. Each one makes the diagnosis run and the console draw, so the answers of one
-/// refresh are published together.
+/// Decides when the monitor publishes its state. Publishing runs the diagnosis and redraws the console, so the answers
+/// of one refresh are published together.
 struct Publisher: Sendable {
-    /// The user waits for the answers that come this soon after a command.
+    /// Answers for the screen that arrive within this time after a command are published at once, because the user is
+    /// waiting for them.
     private static let commandTime: Duration = .seconds(1)
     /// How long an answer may wait for the others of its refresh. The first answer for the screen waits the shortest
     /// time, and a background answer the longest.
     private static let gatheringTimes = Duration.milliseconds(250)...Duration.seconds(1)
-    /// In between, an answer that replaces one on the screen may wait for this share of its interval.
+    /// An answer that updates data already on the screen may wait for this fraction of its polling interval, clamped to
+    /// ``gatheringTimes``.
     private static let gatheringShare = 0.2
     /// Answers of single nodes are published at most this often, unless they are urgent.
     private static let nodesInterval: Duration = .milliseconds(900)
 
-    /// When the news must be published at the latest; nil if there is none.
+    /// The latest time at which the pending changes must be published; nil if there are none.
     private(set) var deadline: Duration?
     private var publishedAt = Duration.zero
     private var commandAt = Duration.zero

@@ -22,14 +22,14 @@ indirect enum Query: Hashable, Sendable {
 
     /// A whole list of all vhosts, for the diagnosis.
     case survey(Source)
-    /// For a user who may not list the nodes.
+    /// The nodes that have an alarm. Used if the user may not list the nodes.
     case alarms
     /// One object, for the diagnosis.
     case object(DetailRequest)
-    /// Several queues with their past, in one request.
+    /// Several queues with the samples that the broker has kept of them, in one request.
     case histories([QueueID])
 
-    /// All queues of a broker on which they fit one page.
+    /// The query for all queues, on a broker whose queues fit on one page.
     static let allQueues = Query.queues(QueuePageRequest(pageSize: EndpointCapabilities.largestPage))
 }
 
@@ -41,7 +41,7 @@ indirect enum Answer: Sendable {
     case vhosts([VhostInfo])
     case faults(FaultState)
     case queues(Page<QueueInfo>)
-    /// Nil if the broker cannot count its queues for less than a page costs.
+    /// The counts of all queues; nil if the broker has no way to count them that is cheaper than listing a page.
     case counts(CountedQueues?)
     case queue(QueueInfo)
     case exchanges(Page<ExchangeInfo>)
@@ -54,7 +54,7 @@ indirect enum Answer: Sendable {
     case timeline(ClusterTimeline, watching: [QueueID]?)
     case leadership([QueueLeadership], of: [QueueID])
     case readings([Reading])
-    /// The broker does not have this list, as without the plugin for it.
+    /// The broker does not provide this list, for example because a plugin is not enabled.
     case absent(Source)
 }
 
@@ -63,7 +63,7 @@ extension Query {
     struct Call: Sendable {
         let endpoint: any Inspecting
         let timeline: TimelineReader
-        /// The time since the request for the last timeline that was kept; nil if there is none of this endpoint.
+        /// The time since the last kept timeline was requested; nil if none has been kept from this endpoint.
         let sinceTimeline: Duration?
         /// See ``Precautions/recounts``.
         let recounts: Bool
@@ -116,14 +116,15 @@ extension Query {
         case .object(let request): return .readings([try await request.read(at: endpoint)])
         case .histories(let ids):
             let found = try await (endpoint as? any Surveying)?.queuesWithPast(ids) ?? []
-            // Only the answer for a single queue names the owner of an exclusive one.
+            // Leave out exclusive queues, so that they are read individually. Only that answer names a queue's owner.
             return .readings(found.filter { $0.queue.exclusive != true }.map { .queue($0.queue, past: $0.past) })
         }
     }
 }
 
 extension Overview {
-    /// The overview with the sums of the counts that the queues give themselves, if these fit one page.
+    /// The overview with its message totals summed from the queues' own counts, because the statistics may count a
+    /// queue twice. It is returned unchanged if the queues do not fit on one page.
     fileprivate func recounted(at endpoint: any Inspecting) async throws(EndpointError) -> Self {
         let size = EndpointCapabilities.largestPage
         guard objectTotals.queues ?? .max <= size else { return self }
@@ -138,7 +139,8 @@ extension Overview {
 }
 
 extension Page<QueueInfo> {
-    /// The page with the counts that its quorum queues give themselves, in place of those from the statistics.
+    /// The page with each quorum queue's own message counts in place of those from the statistics, which may count a
+    /// queue twice.
     fileprivate func recounted(_ request: QueuePageRequest, at endpoint: any Inspecting) async throws(EndpointError)
         -> Self
     {
@@ -152,7 +154,7 @@ extension Page<QueueInfo> {
 }
 
 extension QueueInfo {
-    /// A quorum queue takes the counts of its row in the list without statistics.
+    /// Replaces a quorum queue's message counts with those of `own`, the same queue as listed without statistics.
     fileprivate mutating func recount(by own: QueueInfo?) {
         guard self.type == .quorum, let own, own.messages != nil else { return }
         self.messages = own.messages

@@ -6,7 +6,7 @@ package struct Wiring: Equatable, Sendable, Codable {
     /// A broker with more queues is asked only for the bindings of its busiest exchanges.
     package static let maxQueues = EndpointCapabilities.largestPage
     static let maxExchanges = 6
-    /// A longer list of consumers costs the broker too much.
+    /// With more consumers than this, they are not listed, because that would be too costly for the broker.
     package static let maxConsumers = 2_000
 
     /// The bindings by their source, without those of the default exchange.
@@ -17,7 +17,7 @@ package struct Wiring: Equatable, Sendable, Codable {
     /// Why the consumers are unknown; nil if they were read.
     package private(set) var consumersGap: String?
 
-    /// A list is nil if the broker has refused it.
+    /// Groups the bindings by exchange and the consumers by queue. Pass nil for a list that the broker has refused.
     package init(bindings: [BindingInfo]?, consumers: [ConsumerInfo]?) {
         if consumers == nil { consumersGap = "consumers not listed" }
         hasAllBindings = bindings != nil
@@ -34,7 +34,7 @@ package struct Wiring: Equatable, Sendable, Codable {
         bindings[exchange] ?? (hasAllBindings ? [] : nil)
     }
 
-    /// The consumers of a queue; nil if they are unknown, or if the queue counts another number by now.
+    /// The consumers of a queue; nil if they are unknown, or outdated because the queue now reports a different number.
     package func consumers(of queue: QueueInfo) -> [ConsumerInfo]? {
         consumers[queue.id].flatMap { $0.count == queue.consumers ? $0 : nil }
     }
@@ -70,7 +70,7 @@ package struct Wiring: Equatable, Sendable, Codable {
         return wiring
     }
 
-    /// Nil if the broker refuses them: the tree then says that they are unknown.
+    /// Reads bindings. Returns nil if the broker refuses the request, so that they are shown as unknown.
     private static func bindings(
         _ scope: BindingScope, at endpoint: any Inspecting
     ) async throws(EndpointError) -> [BindingInfo]? {

@@ -3,12 +3,12 @@
 struct LinkEstimate: Sendable {
     /// Two requests at once are needed to notice that a broker has recovered.
     static let concurrencyRange = 2...8
-    /// A reply that takes this many times as long as the quickest one has waited for the broker. Behind one other request
-    /// it would take twice as long.
+    /// A reply counts as slow if it takes more than this many times as long as the quickest one. A reply that was
+    /// queued behind one other request would take twice as long.
     private static let slowdown = 1.7
     /// Each decision is based on this many replies that overlapped with others.
     private static let repliesPerDecision = 6
-    /// The broker is keeping up if at most this many of them are slow. It is busy if at least half of them are.
+    /// The broker is keeping up if at most this many replies of one decision are slow. It is busy if at least half are.
     private static let toleratedSlowReplies = 1
     /// The quickest reply is taken from this many recent ones, so that a change of route is noticed.
     private static let memory = 100
@@ -21,7 +21,7 @@ struct LinkEstimate: Sendable {
     private var recent = Ring<Duration>(capacity: LinkEstimate.memory)
     private var overlapped: [Duration] = []
 
-    /// The part of each reply time in which the broker does no work.
+    /// The network latency: the part of each reply time that is not the broker's work. It is zero for a busy broker.
     var distance: Duration { isBusy ? .zero : roundTrip }
 
     mutating func record(_ replyTime: Duration, wasAlone: Bool) {
@@ -40,7 +40,7 @@ struct LinkEstimate: Sendable {
         }
     }
 
-    /// Also called for a request that has timed out.
+    /// Halves the concurrency, after too many slow replies or after a timeout.
     mutating func slowDown() {
         concurrency = max(concurrency / 2, Self.concurrencyRange.lowerBound)
         isBusy = concurrency == Self.concurrencyRange.lowerBound

@@ -1,11 +1,11 @@
 /// A query that a panel or the diagnosis wants answered, how often, and how urgently.
 struct Need: Hashable, Sendable {
     enum Priority: Comparable, Sendable {
-        /// Never waits for another request.
+        /// The state of the nodes. Such a request never waits for one of another priority.
         case nodes
         /// What is on the screen. One such request can always be sent.
         case screen
-        /// The single rows of a long list.
+        /// The visible rows of a long list, each of which is requested individually.
         case rows
         /// What the diagnosis and hidden panels need.
         case background

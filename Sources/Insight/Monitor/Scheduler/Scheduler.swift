@@ -20,12 +20,13 @@ struct Scheduler: Sendable {
 
     /// What is known of one query.
     struct Slot: Sendable {
-        /// Empty while the query is only remembered. The most urgent comes first.
+        /// The needs for this query, the most urgent first. Empty if the slot is kept only because its answer is still
+        /// stored.
         fileprivate var needs: [Need] = []
         fileprivate var requestID: Int?
-        /// When it became due out of turn: because it is new, or after a manual refresh.
+        /// When the query became due ahead of its schedule, because it is new or after a manual refresh.
         fileprivate var forcedAt: Duration?
-        /// Nil unless it waits to be sent.
+        /// When the query is to be sent next; nil if it is in flight or not scheduled.
         fileprivate var dueAt: Duration?
         fileprivate var notBefore = Duration.zero
         /// The times of the replies that made up the last answer.
@@ -34,14 +35,15 @@ struct Scheduler: Sendable {
         fileprivate(set) var answeredAt: Duration?
         /// The current interval between two requests; nil if it is sent only once.
         fileprivate(set) var interval: Duration?
-        /// The failures since the last answer, and the last of them.
+        /// The number of failures since the last answer. `error` is the last of these failures.
         fileprivate(set) var failures = 0
         fileprivate(set) var error: EndpointError?
 
         var isInFlight: Bool { requestID != nil }
     }
 
-    /// A request that takes this much longer than a few round trips is hanging, and gives its place to another.
+    /// A request that takes this much longer than a few round trips counts as hanging, and no longer uses up the link's
+    /// concurrency.
     private static let hangingTime = Duration.seconds(5)
 
     private(set) var link = LinkEstimate()
@@ -60,9 +62,10 @@ struct Scheduler: Sendable {
 
     // MARK: Needs
 
-    /// Replaces all needs. Of those that are equally urgent, the first is sent first.
+    /// Replaces all needs. Needs that are equally urgent are sent in the order of the array.
     ///
-    /// - Parameter remembered: Queries whose answers are still stored. If they are needed again, they wait for their turn.
+    /// - Parameter remembered: Queries whose answers are still stored. If one is needed again, it keeps its schedule
+    ///   instead of being sent at once.
     mutating func need(_ needs: [Need], remembering remembered: some Sequence<Query> = [], at now: Duration) {
         guard needs != self.needs else { return }
         self.needs = needs
@@ -108,7 +111,7 @@ struct Scheduler: Sendable {
 
     // MARK: Requests
 
-    /// Returns the requests to send now, of the queries that may be sent.
+    /// Returns the requests to send now, chosen from the due queries that `isAllowed` accepts.
     ///
     /// - Parameter others: How many other requests the endpoint is working on. They count towards its concurrency
     ///   limit.
@@ -137,10 +140,10 @@ struct Scheduler: Sendable {
 
     private func hasRoom(for need: Need, beside others: Int, at now: Duration) -> Bool {
         guard !inFlight.contains(where: { $0.query == need.query }) else { return false }
-        // Turning pages quickly must not make the broker sort several at once.
+        // Allow one request per resource, so that paging quickly does not make the broker sort several pages at once.
         if let resource = need.resource, inFlight.contains(where: { $0.need.resource == resource }) { return false }
         if need.priority <= .screen, !inFlight.contains(where: { $0.need.priority == need.priority }) { return true }
-        // The other requests may wait for a silent node, so a query gives way to them only for a while.
+        // The requests in `others` may be stuck on a silent node, so they count against a due query only for a while.
         let rivals = now - (self[need.query].dueAt ?? now) < Self.hangingTime ? others : 0
         return inFlight.count + rivals < LinkEstimate.concurrencyRange.upperBound
             && inFlight.count { now < hangsAt($0) } < link.concurrency
@@ -177,7 +180,7 @@ struct Scheduler: Sendable {
             if let error {
                 slot.failures += 1
                 slot.notBefore = now + Self.pause(after: error, elapsed: elapsed)
-                // The broker has done the work, even if it has failed at the end.
+                // Count the elapsed time as cost, because the broker did the work even though the request failed.
                 if !error.isTemporary { slot.replyTimes = [elapsed] }
             } else {
                 slot.failures = 0
@@ -195,15 +198,15 @@ struct Scheduler: Sendable {
 
     // MARK: Times
 
-    /// When ``dispatch(at:beside:where:)`` has something new to do, unless a request ends before.
+    /// The next time at which ``dispatch(at:beside:where:)`` may have something to send, unless a request ends earlier.
     func nextWake(after now: Duration) -> Duration? {
         (slots.values.compactMap(\.dueAt) + inFlight.map(hangsAt) + [throttledUntil]).filter { $0 > now }.min()
     }
 
-    /// How often a query would be sent for one pace alone.
+    /// The interval that a query would have if `pace` were the only pace requested for it.
     func interval(of query: Query, at pace: Pace) -> Duration { pace.interval(cost: cost(of: self[query])) }
 
-    /// When an answer has missed two refreshes, each of which must travel to the broker and back.
+    /// The time at which an answer turns stale: after two missed refreshes, allowing a round trip for each.
     func expiry(ofAnswerAt time: Duration, interval: Duration) -> Duration {
         time + (max(interval, PollingLimits.minInterval) + link.roundTrip) * PollingLimits.missedRefreshes
     }
@@ -229,17 +232,17 @@ struct Scheduler: Sendable {
         let pace = slot.needs.compactMap(\.pace).min { $0.interval(cost: cost) < $1.interval(cost: cost) }
         slot.interval = pace?.interval(cost: cost)
         guard !slot.isInFlight else { return slot }
-        var turn = slot.forcedAt
-        if turn == nil, !isPaused, let sentAt = slot.sentAt {
+        var dueAt = slot.forcedAt
+        if dueAt == nil, !isPaused, let sentAt = slot.sentAt {
             if let pace, let interval = slot.interval {
                 let retry = PollingLimits.listRetry * slot.failures
                 let wait = slot.error?.isTemporary == true ? min(interval, retry) : interval
-                turn = sentAt.rounded(.down, to: pace.beat) + wait
+                dueAt = sentAt.rounded(.down, to: pace.beat) + wait
             } else if slot.error != nil {
-                turn = sentAt + min(PollingLimits.singleRetry * slot.failures, PollingLimits.maxInterval)
+                dueAt = sentAt + min(PollingLimits.singleRetry * slot.failures, PollingLimits.maxInterval)
             }
         }
-        slot.dueAt = turn.map { max($0, slot.notBefore) }
+        slot.dueAt = dueAt.map { max($0, slot.notBefore) }
         return slot
     }
 }

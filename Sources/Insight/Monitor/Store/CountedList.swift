@@ -1,8 +1,8 @@
 import WarrenManagementModel
 import WarrenPattern
 
-/// The list of queues of a broker that has many: sorts and filters the counts of all queues, and makes a page of them.
-/// The rows on the screen get their other figures when they are read by themselves.
+/// The queue list for a broker with many queues. It sorts and filters the counts of all queues locally, and builds a
+/// page from them. The visible rows are read individually to get their other figures.
 struct CountedList: Sendable {
     private struct Details {
         var queue: QueueInfo
@@ -12,7 +12,7 @@ struct CountedList: Sendable {
     /// Nil before the first counts.
     private(set) var counted: CountedQueues?
     private var countedAt: Duration = .zero
-    /// The places of the entries that pass the last filter; nil after the entries have changed.
+    /// The indices of the entries that pass the last filter; nil after the entries have changed.
     private var passing: [Int]?
     private var page = Page<QueueCounts.Entry>(whole: [])
     private var details: [QueueID: Details] = [:]
@@ -26,7 +26,7 @@ struct CountedList: Sendable {
         details = details.filter { now - $0.value.readAt < PollingLimits.detailsLifetime }
     }
 
-    /// Returns the places of the entries that pass a filter, and adds up their messages.
+    /// Returns the indices of the entries that pass a filter, and updates the message totals in `counted`.
     private mutating func apply(_ filter: QueueFilter?, to entries: [QueueCounts.Entry]) -> [Int] {
         if let passing, counted?.filter.exact == (filter?.text ?? "").exact { return passing }
         var places = Array(entries.indices)
@@ -59,7 +59,8 @@ struct CountedList: Sendable {
         let count = places.count
         let number = request.page - 1 <= (count - 1) / request.pageSize ? request.page : 1
         let wanted = Page<Int>.range(of: number, pageSize: request.pageSize, among: count)
-        // The order of `QueueSortKey`, at a tenth of its cost: the entries are sorted by their ids.
+        // Sorts in the same order as `QueueSortKey` at a tenth of the cost, because the entries are already sorted by
+        // id.
         @inline(__always) func sort(by value: (_ place: Int) -> (some Comparable)?) {
             let isDescending = request.descending
             places = places.least(wanted.upperBound, key: value) {
@@ -75,6 +76,7 @@ struct CountedList: Sendable {
         case .node: sort { entries[$0].node }
         case .vhost: sort { entries[$0].id.vhost }
         default:
+            // If all queues are in one vhost, the order by id is already the order by name.
             guard entries.first?.id.vhost.exact != entries.last?.id.vhost.exact else {
                 if request.descending { places.reverse() }
                 break
@@ -132,7 +134,7 @@ struct CountedList: Sendable {
             passing = nil
         }
         let entries = Dictionary(page.items.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
-        // While refreshing is paused no counts come, and the user may still move through all pages.
+        // Bound the details here too, because no new counts expire them while paused, yet the user can still page.
         // order-free: a filter.
         if details.count > PollingLimits.maxDetails { details = details.filter { entries[$0.key] != nil } }
         let queues = rows.queues.map { queue in
@@ -145,8 +147,8 @@ struct CountedList: Sendable {
 }
 
 extension [Int] {
-    /// The first elements of a stable sort by their keys. It reads each key once, and keeps only a few times `count` keys.
-    /// Inlined, because calling the two closures for each element took most of its time.
+    /// The first `count` elements of a stable sort by `key`. It computes each key once, and keeps at most three times
+    /// `count` keys in memory. It is inlined because calling the two closures for each element took most of its time.
     @inline(__always)
     fileprivate func least<Key>(_ count: Int, key: (Int) -> Key, by isBefore: (Key, Key) -> Bool) -> [Int] {
         var best: [(key: Key, element: Int)] = []
@@ -166,6 +168,6 @@ extension [Int] {
 /// The answers for some queues, each of which was requested by itself.
 struct RowsRead: Sendable {
     var queues: [QueueInfo] = []
-    /// Those that do not exist any more, or not for this user.
+    /// The queues that no longer exist, or that this user may no longer read.
     var gone: Set<QueueID> = []
 }

@@ -2,8 +2,8 @@ package import WarrenManagementModel
 
 /// How a page of queues was made from the counts of all queues, on a broker with many of them.
 ///
-/// Every row of such a page has its counts, from the time of ``MonitorState/queues``. Its other figures, such as state
-/// and rates, are there once the row has been read by itself.
+/// Every row of such a page has its message counts, as of the time of ``MonitorState/queues``. Its other figures, such
+/// as state and rates, appear once that queue has been read individually.
 package struct CountedQueues: Sendable {
     /// How many queues ``fullest`` takes for each count.
     private static let fullestCount = 10
@@ -12,13 +12,13 @@ package struct CountedQueues: Sendable {
     package var counts: QueueCounts
     /// The text of the filter that was applied to all queues; empty for none.
     package var filter = ""
-    /// Why the filter gave no answer, so that all queues have passed.
+    /// Why the filter could not be evaluated, in which case all queues are treated as passing it.
     package var filterError: String?
     /// Messages ready in all queues that pass the filter.
     package var ready = 0
-    /// Messages unacknowledged in them.
+    /// Unacknowledged messages in all queues that pass the filter.
     package var unacknowledged = 0
-    /// When each row was last read by itself, in the monitor's time.
+    /// When each row was last read individually, in the monitor's time.
     package var readAt: [QueueID: Duration] = [:]
     /// The queues that were read in full although they are not on the page, because the screen shows them.
     package var offPage: [QueueInfo] = []
@@ -32,7 +32,8 @@ package struct CountedQueues: Sendable {
         hasTypes = counts.entries.isEmpty || counts.entries.contains { $0.type != nil }
     }
 
-    /// The ten queues with the most ready messages, and then the ten with the most unacknowledged ones. None is empty.
+    /// Up to ten queues with the most ready messages, followed by up to ten with the most unacknowledged ones. Queues
+    /// with a count of zero are left out.
     package var fullest: [QueueID] {
         func top(by count: (QueueCounts.Entry) -> Int) -> [QueueID] {
             counts.entries.filter { count($0) > 0 }.sorted { count($0) > count($1) }.prefix(Self.fullestCount).map(\.id)
@@ -73,7 +74,7 @@ extension QueueInfo {
         become(entry)
     }
 
-    /// Turns such a queue into another one, without allocating.
+    /// Overwrites a counts-only queue with another entry, so that one value can be reused without allocating.
     mutating func become(_ entry: QueueCounts.Entry) {
         self.vhost = entry.id.vhost
         self.name = entry.id.name

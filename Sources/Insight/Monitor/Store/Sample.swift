@@ -35,7 +35,7 @@ package struct Sample<Value: Sendable>: Sendable {
         return other
     }
 
-    /// The sample with only the presence of its answer. Setting it can drop the answer, but not replace it.
+    /// The sample's metadata, with `()` in place of its answer. Setting it can drop the answer, but not replace it.
     var outline: Sample<Void> {
         get { map { _ in } }
         set { self = newValue.map { value } }

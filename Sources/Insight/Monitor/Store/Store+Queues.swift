@@ -5,17 +5,18 @@ import WarrenManagementModel
 struct QueueList: Sendable {
     /// False for a monitor that always requests pages.
     var mayCount = true
-    /// An endpoint that could not count is asked again at this time: a node may have been down.
+    /// When to ask again for counts after the endpoint could not provide them. The cause may be temporary, such as a
+    /// node that was down.
     var refusedUntil = Duration.zero
     var hasTypes = true
-    /// The queues in the last page of the broker, and in the last counts, without a filter.
+    /// The unfiltered number of queues according to the broker's last page, and according to the last counts.
     var size: (listed: Int?, counted: Int?)
     var counted = CountedList()
     /// What the page was last arranged for.
     var arrangement: (request: QueuePageRequest, filter: QueueFilter?)?
     /// The answers for single queues that have not reached the page yet.
     var rows = RowsRead()
-    /// The queues that were read in full, until ``ClusterWatch`` has seen them.
+    /// The queues that were read in full and have not been passed to ``ClusterWatch`` yet.
     var unwatched: Page<QueueInfo>?
     /// Why no page can be made of the shared list, such as an invalid expression.
     var filterError: EndpointError?
@@ -23,22 +24,25 @@ struct QueueList: Sendable {
     var purges: [QueueID: (at: Duration, ready: Int)] = [:]
 }
 
-/// The page of queues is cut from the list of all queues, made from the counts of all queues, or sorted by the broker.
+/// Builds the page of queues in one of three ways: from the stored list of all queues, from the counts of all queues,
+/// or from a page that the broker has sorted.
 extension Store {
-    /// RabbitMQ's counts are up to two of its intervals old, and a list may be as old again.
+    /// For how many statistics intervals a purge may stay pending. RabbitMQ's counts are up to two intervals old, and
+    /// the monitor's copy of the list ages further until the next poll.
     private static let purgeIntervals = 3
 
     /// Whether the queues of the vhost fill more than one page, and the endpoint can count them.
     var hasManyQueues: Bool {
         guard queueList.mayCount, queueList.refusedUntil <= state.time, state.capabilities?.countableQueues != nil
         else { return false }
-        // Prefer the size of a page to that of the counts, so that the two ways of listing do not alternate if they
-        // differ.
+        // Prefer the total from the broker's page to the total from the counts. If they disagree, the monitor would
+        // otherwise switch back and forth between the two ways of listing.
         let inVhost = queueList.size.listed ?? queueList.size.counted ?? .max
         return min(length(of: .queues), inVhost) > EndpointCapabilities.largestPage
     }
 
-    /// Only the broker can sort or filter by figures that the counts do not have.
+    /// Whether the page is built from counts, and from which source. Counting is off if the sort order or the filter
+    /// needs a figure that the counts lack.
     func counting(for demand: Demand) -> Circumstances.Counting {
         guard hasManyQueues else { return .off }
         let example = QueueInfo.counted(hasType: queueList.hasTypes)
@@ -107,7 +111,8 @@ extension Store {
         forgetCounts()
     }
 
-    /// A part of the list is not sorted here: its first rows would not be those of the whole list.
+    /// Re-sorts the loaded page locally, but only if it is the whole list. Sorting a partial list would put the wrong
+    /// rows first.
     private mutating func sortLoadedQueues(for request: QueuePageRequest) {
         var sameButOrder = state.listedQueues
         sameButOrder.sort = request.sort
@@ -174,7 +179,8 @@ extension Store {
         if let row = demand.selected.flatMap(row(of:)) { state.queue.value?.takeFigures(of: row) }
         let lag = (state.capabilities?.statisticsInterval ?? .zero) * Self.purgeIntervals
         let listedAt = state.queues.sampledAt ?? now
-        // Publishers may have filled the queue again, so a lower count may never come.
+        // A purge stays pending until the count drops. It also times out, because publishers may have refilled the
+        // queue.
         queueList.purges = queueList.purges.filter { id, purge in
             loadedQueue(id)?.messagesReady ?? 0 >= purge.ready && listedAt <= purge.at + lag
         }
@@ -194,7 +200,8 @@ extension Store {
 
     private mutating func addToPage(_ answer: QueueInfo, at now: Duration) {
         let place = state.queues.value?.items.firstIndex { $0.id == answer.id }
-        // The statistics of a single queue outlive its node.
+        // If the list shows the queue as down, ignore this answer, because a single queue still reports its old
+        // statistics after its node has stopped.
         guard place.flatMap({ state.queues.value?.items[$0].isDown }) != true else { return }
         let queue = state.history.record(detail: answer, at: now, isListed: place != nil)
         state.queue.value = queue

@@ -4,7 +4,7 @@ import WarrenManagementModel
 /// Keeps the answers as the samples of a ``MonitorState``, with their history. A figure that several answers have is stored
 /// once, from the newest of them.
 struct Store: Sendable {
-    /// The last lists of all vhosts. The diagnosis reads them, and the panels get their part of the same answers.
+    /// The last lists across all vhosts. The diagnosis reads them in full, and the panels get the chosen vhost's part.
     struct WholeLists {
         var queues = Sample<[QueueInfo]>()
         var exchanges = Sample<[ExchangeInfo]>()
@@ -30,7 +30,8 @@ struct Store: Sendable {
 
     // MARK: The size of the broker
 
-    /// The overview and the list itself may disagree. The larger figure counts, so that the ways to read it do not alternate.
+    /// The number of items in a list across all vhosts. If the overview and the list itself disagree, the larger figure
+    /// is used, so that the monitor does not switch back and forth between two ways of reading the list.
     func length(of list: Resource) -> Int {
         let totals = state.overview.value?.objectTotals
         let total: Int? =
@@ -47,8 +48,8 @@ struct Store: Sendable {
     /// See ``Circumstances/long``.
     var longLists: Set<Resource> { Set(Self.pagedLists.filter { length(of: $0) > EndpointCapabilities.largestPage }) }
 
-    /// The lists that can be shared with a diagnosis. None can if the vhost is missing or closed, because the broker
-    /// itself must report that.
+    /// The lists that the panels can share with the diagnosis. If the chosen vhost is missing or closed to the user,
+    /// none are shared, so that the panels' own requests get the broker's error.
     func shareableLists(in vhost: String?) -> Set<Resource> {
         if let vhost {
             let isOpen = state.vhosts.value?.contains { $0.name.exact == vhost.exact && !$0.isClosed } == true
@@ -80,14 +81,14 @@ struct Store: Sendable {
 
     /// Drops the lists of the previous vhost. Returns the queries that must be sent again, even if they stay the same.
     mutating func leaveVhost() -> [Query] {
-        let left = sources.filter { $0.key.isPerVhost }
-        for resource in left.keys {
+        let perVhostSources = sources.filter { $0.key.isPerVhost }
+        for resource in perVhostSources.keys {
             state[outlineOf: resource] = Sample()
             sources[resource] = nil
         }
         state.counted = nil
         queueList = QueueList(mayCount: queueList.mayCount)
-        return left.filter { !shared.contains($0.key) }.map(\.value)
+        return perVhostSources.filter { !shared.contains($0.key) }.map(\.value)
     }
 
     // MARK: Answers
@@ -163,7 +164,7 @@ struct Store: Sendable {
         showPart(of: resource, demand)
     }
 
-    /// Whether the panels get this page as a part of the whole list.
+    /// Whether the panels get their data from the shared list of all vhosts, rather than directly from this page.
     private func isPart<Item>(_ resource: Resource, _ page: Page<Item>) -> Bool {
         shared.contains(resource) && page.isComplete
     }
@@ -244,7 +245,7 @@ struct Store: Sendable {
 }
 
 extension Page {
-    /// Whether no further page of the largest size follows. Unlike ``isWhole``, it allows for objects that have gone
-    /// while the broker made the page.
+    /// Whether the page holds the entire list, given that it was requested with the largest page size. Unlike
+    /// ``isWhole``, this tolerates objects that were deleted while the broker built the page.
     var isComplete: Bool { isWhole || filteredCount <= EndpointCapabilities.largestPage }
 }

@@ -1,27 +1,29 @@
 import WarrenDiagnosis
 import WarrenManagementModel
 
-/// The single objects that a diagnosis wants to have read. There may be thousands, so the scheduler gets a few at a time.
+/// The pending requests for individual objects that the diagnosis needs. There may be thousands, so they are passed to
+/// the scheduler a few at a time.
 struct ObjectQueue: Sendable {
-    /// Enough to keep the scheduler busy.
+    /// The maximum number of queries that the scheduler gets at a time, which is enough to keep it busy.
     private static let maxAdmitted = 2 * LinkEstimate.concurrencyRange.upperBound
     /// The milliseconds of RabbitMQ's time that a console may use per second, and in one burst such as at startup.
     private static let allowance = (perSecond: 32.0, most: 640.0)
-    /// How many of those milliseconds a request uses.
+    /// The estimated milliseconds of RabbitMQ's time for a request with an object's history, and for a repeated look at
+    /// a client.
     private static let costs = (history: 4.0, look: 1.0)
     /// The most queues in one request. The history of each is about 26 kB.
     private static let maxBatchSize = 40
-    /// What RabbitMQ needs for each queue that a list filters out.
+    /// The time that RabbitMQ spends on each queue that it filters out of a list.
     private static let filteringTime = Duration.microseconds(30)
-    /// Batching needs at least this round trip. A list lacks the consumers, and on a closer broker it saves only
-    /// milliseconds (`history.py` in the benchmarks).
+    /// Queues are requested in batches only if the round trip takes at least this long. A batch lacks the consumers,
+    /// and on a closer broker it would save only milliseconds (`history.py` in the benchmarks).
     private static let minBatchRoundTrip = Duration.milliseconds(20)
 
-    /// The queries that the scheduler has.
+    /// The queries that have been passed to the scheduler.
     private(set) var admitted: [Query] = []
-    /// The most urgent first.
+    /// The requests that have not been passed to the scheduler yet, the most urgent first.
     private var waiting: ArraySlice<DetailRequest> = []
-    /// The queues that a list has left out, which are read by themselves.
+    /// The queues that were missing from the answer to a batch, and so must be read individually.
     private var unlisted: Set<QueueID> = []
     /// The requests that have failed, and when each may be sent again.
     private var postponed: [DetailRequest: Duration] = [:]
@@ -62,7 +64,7 @@ struct ObjectQueue: Sendable {
         waiting.insert(contentsOf: missing.map(DetailRequest.queue), at: waiting.startIndex)
     }
 
-    /// Gives the place of a request that has failed to another one.
+    /// Postpones a failed request, which frees its slot for another request.
     mutating func postpone(_ request: DetailRequest, at now: Duration) {
         admitted.removeAll { $0 == .object(request) }
         postponed[request] = now + PollingLimits.singleRetry

@@ -8,7 +8,7 @@ extension Source {
         let rabbitMQ = broker.product == .rabbitMQ ? endpoint as? any Surveying : nil
         switch self {
         case .overview: return .overview(try await endpoint.overview())
-        // The monitor's model of the cluster has them.
+        // The nodes are not read here, because the diagnosis gets them from the monitor's model of the cluster.
         case .nodes: return nil
         case .vhosts: return .vhosts(try await endpoint.vhosts())
         case .queues:
@@ -49,7 +49,8 @@ extension Source {
         }
     }
 
-    /// A missing management plugin is a gap only if there are parameters for it.
+    /// Reads a list that a plugin provides. If the plugin's API is missing, this throws only if runtime parameters for
+    /// `component` exist, and otherwise returns nil.
     private static func ofPlugin(
         _ component: String, at endpoint: any Inspecting,
         _ read: (any Forwarding) async throws(EndpointError) -> Reading
@@ -80,7 +81,8 @@ extension DetailRequest {
         return .queue(try await endpoint.queue(vhost: id.vhost, name: id.name), past: nil)
     }
 
-    /// Nil if RabbitMQ has nothing to add to what every broker answers.
+    /// Reads the object with RabbitMQ's own API. Returns nil if that API has no answer, so that the caller falls back
+    /// to the generic request.
     private func read(atRabbitMQ rabbitMQ: any Surveying, _ endpoint: any Inspecting) async throws(EndpointError)
         -> Reading?
     {

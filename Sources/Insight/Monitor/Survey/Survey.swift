@@ -5,29 +5,32 @@ import WarrenManagementModel
 package struct DiagnosisOptions: Sendable {
     /// See ``Diagnosis/Diagnosis/init(patience:wallClock:)``.
     package var patience: Seconds
-    /// For a short check: every list is read as often as it changes, and single objects without a pause.
+    /// Whether to poll as fast as is useful, for a short check. Lists are then read as often as they change, and
+    /// requests for individual objects are not rate-limited.
     package var isHurried = false
-    /// Gets every step, for a recording.
+    /// Called with every step of the diagnosis, so that the steps can be recorded.
     package var observer: (@Sendable (DiagnosisStep) -> Void)?
 
     /// Creates options that are not hurried and have no observer.
     package init(patience: Seconds = Diagnosis.defaultPatience) { self.patience = patience }
 }
 
-/// Runs a diagnosis: says what it needs, passes the answers on to it, and tells it which of them are missing.
+/// Drives a ``Diagnosis``: determines the queries that it needs, passes the answers to it, and reports which answers
+/// are missing.
 struct Survey: Sendable {
     /// Trends need a few readings soon after the start, so lists are read more often for this long.
     private static let earlyTime = Duration.seconds(20)
-    /// Lists with a shorter interval than this contain figures. The others contain settings.
+    /// A list with a shorter interval than this is treated as changing figures, and any other list as settings.
     private static let settingsInterval = Duration.seconds(30)
     /// See ``Pace/costFactor``.
     private static let costFactors = (
         inDoubt: 5, urgent: PollingLimits.longListCostFactor, figures: 150, settings: 500
     )
-    /// Stays below the two minutes without a value after which the diagnosis drops a timeline.
+    /// The longest interval for a list of figures. It must stay below two minutes, after which the diagnosis drops a
+    /// timeline that has had no new value.
     private static let maxFiguresInterval = Duration.seconds(100)
     private static let maxSettingsInterval = Duration.seconds(600)
-    /// For a list that the broker does not have.
+    /// The interval for checking again on a list that the broker does not provide.
     private static let absentInterval = Duration.seconds(300)
     /// A list is overdue this long after it would have turned stale on the screen.
     private static let grace = Duration.seconds(10)
@@ -42,7 +45,7 @@ struct Survey: Sendable {
     private var lists: [Source: (query: Query, pace: Pace)] = [:]
     private var absent: Set<Source> = []
     private var readAt: [Source: Duration] = [:]
-    /// The time between two looks at the figures.
+    /// The base polling interval of the diagnosis. The intervals of the lists are multiples of it.
     private var tick = PollingLimits.minRemoteListInterval
     private var evaluatedAt = Duration.zero
     /// Whether there are readings that should not wait for the next regular evaluation.
@@ -80,7 +83,8 @@ struct Survey: Sendable {
             let pace = pace(of: source, isEarly: isEarly, isEmbedded: capabilities.isEmbedded)
             lists[source] = query(for: source, broker, vhost: vhost).map { ($0, pace) }
             guard let query = lists[source]?.query else { continue }
-            // A list in doubt is not overdue any sooner.
+            // Poll a list in doubt faster. `lists` keeps the normal pace, so that the list does not become overdue
+            // sooner.
             let wanted =
                 listsInDoubt.contains(source) ? Pace(interval: tick, costFactor: Self.costFactors.inDoubt) : pace
             needs.append(Need(query: query, priority: .background, pace: wanted))
@@ -156,7 +160,8 @@ struct Survey: Sendable {
         objects.finish(query, with: readings)
     }
 
-    /// A query without any answer is sent again, and its list becomes overdue meanwhile.
+    /// Handles a failed query. A temporary failure of a list is not reported, because the query is retried and the list
+    /// counts as overdue until then.
     mutating func receive(_ error: EndpointError, to query: Query, at now: Duration) {
         if case .histories = query { return objects.finish(query, with: []) }
         if case .object(let request) = query { return receive(error, to: request, at: now) }
@@ -166,7 +171,8 @@ struct Survey: Sendable {
         tell(.failed(source, reason: error.message), at: now)
     }
 
-    /// A queue stays unread until the broker has answered or refused, because nothing else would ask for it again.
+    /// Handles a failed request for one object. A request for a queue is retried until the broker answers or refuses
+    /// it, because the diagnosis would not ask for that queue again.
     private mutating func receive(_ error: EndpointError, to request: DetailRequest, at now: Duration) {
         if error.isTemporary { return objects.postpone(request, at: now) }
         if !error.isRefusal {
@@ -226,7 +232,7 @@ struct Survey: Sendable {
         return now > scheduler.expiry(ofAnswerAt: readAt, interval: interval) + Self.grace
     }
 
-    /// Tells the diagnosis what kind of broker it looks at. That must come before the lists.
+    /// Tells the diagnosis what kind of broker this is. Call this before passing it any list.
     mutating func meet(_ broker: EndpointCapabilities, at now: Duration) {
         let new = BrokerTraits(broker)
         if new != exchange(&traits, with: new) { tell(.broker(new), at: now) }
@@ -276,11 +282,12 @@ extension MonitorState {
     /// Nil before the first answer about the nodes.
     var nodeReports: [NodeReport]? {
         guard nodes.value != nil || !cluster.nodes.isEmpty else { return nil }
-        // The clock of Warren's own timeline is not that of the diagnosis.
+        // Use the times of the nodes' states only if they were polled, because Warren's own timeline has a different
+        // clock than the diagnosis.
         return NodeReport.all(in: cluster, listed: nodes.value ?? [], areDated: clusterLog.isPolled)
     }
 
-    /// The loaded queues that a problem may quote.
+    /// The backlogs of the loaded queues, so that the text of a problem can quote their current figures.
     fileprivate var backlogs: [Backlog] {
         guard !queues.isStale else { return [] }
         let troubled = Set(problems.open.map(\.subject.id))
@@ -292,7 +299,7 @@ extension MonitorState {
 }
 
 extension Source {
-    /// How often it is read with the default patience.
+    /// How often this list is read at the default ``DiagnosisOptions/patience``.
     fileprivate var interval: Duration {
         switch self {
         case .overview, .nodes, .vhosts, .queues, .exchanges, .channels: .seconds(10)

@@ -38,12 +38,12 @@ struct AcksDrill {
         try await consumer.wait(for: "the deliveries") { $0.deliveries.count >= Self.count }
         let held = consumer.takeDeliveries().count
         await consumer.crash()
-        let back = try await bench.drain(queue, at: bench.first).count
-        let lost = Self.count - back
+        let returnedCount = try await bench.drain(queue, at: bench.first).count
+        let lost = Self.count - returnedCount
         return Outcome(
-            holds: back == 0,
+            holds: returnedCount == 0,
             "It held \(held.grouped): the prefetch does not apply here. "
-                + "\(back.grouped) came back; \(lost.grouped) were lost.",
+                + "\(returnedCount.grouped) came back; \(lost.grouped) were lost.",
             figures: ["lost": lost])
     }
 
@@ -58,12 +58,12 @@ struct AcksDrill {
         let held = Set(
             try await consumer.takeDeliveries(atLeast: Self.prefetch, waitingFor: "a full prefetch").map(\.number))
         await consumer.crash()
-        let back = try await redeliveries(of: queue, expected: Self.count - Self.processed)
-        let lost = Set(Self.processed..<Self.count).subtracting(back.map(\.number)).count
-        let marked = Set(back.filter(\.isRedelivered).map(\.number))
+        let received = try await redeliveries(of: queue, expected: Self.count - Self.processed)
+        let lost = Set(Self.processed..<Self.count).subtracting(received.map(\.number)).count
+        let marked = Set(received.filter(\.isRedelivered).map(\.number))
         return Outcome(
             holds: lost == 0 && marked == held,
-            "It held \(held.count). The next consumer got \(back.count), \(marked.count) of them marked; \(lost) were lost.",
+            "It held \(held.count). The next consumer got \(received.count), \(marked.count) of them marked; \(lost) were lost.",
             figures: ["lost": lost, "redelivered": marked.count])
     }
 

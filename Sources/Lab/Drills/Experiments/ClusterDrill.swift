@@ -74,13 +74,13 @@ struct ClusterDrill {
         func row(_ name: String, _ answers: [DrillClient.Answer]) -> [String] {
             [name] + [answers.confirmed, answers.refused, answers.returned, lost(answers)].map(\.grouped)
         }
-        let old = back.count { $0 < Self.count }
+        let recovered = back.count { $0 < Self.count }
         return Outcome(
-            holds: !meanwhile.isThere && old == Self.count && lost(mandatory) == 0,
-            "Meanwhile \(other.name) \(meanwhile.words). After the restart \(old) "
+            holds: !meanwhile.isThere && recovered == Self.count && lost(mandatory) == 0,
+            "Meanwhile \(other.name) \(meanwhile.words). After the restart \(recovered) "
                 + "of \(Self.count) were back."
                 + (lost(plain) > 0 ? " Publishes without mandatory were confirmed and lost." : ""),
-            figures: ["back": old, "confirmed_and_lost": lost(mandatory) + lost(plain)],
+            figures: ["back": recovered, "confirmed_and_lost": lost(mandatory) + lost(plain)],
             table: DrillReport.Table(
                 ["published meanwhile", "ack", "nack", "returned", "acked and lost"],
                 rows: [row("with mandatory", mandatory), row("without", plain)]))

@@ -37,20 +37,21 @@ struct ConfirmsDrill {
         let exchange = try await bench.declareExchange("both", to: queues)
         let client = try await bench.publisher(at: bench.first)
         let witness = try await bench.connect(to: bench.last)
-        var early = 0
+        var earlyConfirms = 0
         var waits: [Duration] = []
         for number in 0..<200 {
             let answers = try await client.publishAndWait(
                 [number], to: .init(exchange: exchange, isPersistent: number >= 100))
             waits += answers.map(\.waited)
-            for queue in queues where try await witness.count(queue) <= number { early += 1 }
+            for queue in queues where try await witness.count(queue) <= number { earlyConfirms += 1 }
         }
         let transient = waits[..<100].sorted()[50]
         let persistent = waits[100...].sorted()[50]
         var outcome = Outcome(
-            holds: early == 0,
-            "\(early) confirms came before the message was in a queue. The median confirm took \(transient.words) for "
-                + "transient messages and \(persistent.words) for persistent ones.", figures: ["early": early])
+            holds: earlyConfirms == 0,
+            "\(earlyConfirms) confirms came before the message was in a queue. The median confirm took "
+                + "\(transient.words) for transient messages and \(persistent.words) for persistent ones.",
+            figures: ["early": earlyConfirms])
         outcome.figures["transient_ms"] = transient.milliseconds
         outcome.figures["persistent_ms"] = persistent.milliseconds
         return outcome
@@ -60,11 +61,11 @@ struct ConfirmsDrill {
         let queue = try await bench.declareQueue("stored", on: bench.last)
         let home = try await bench.home(of: queue, declaredOn: bench.last)
         let traffic = Traffic(bench, queue: queue)
-        var before = 0
+        var confirmedBeforeCrash = 0
         try await traffic.run(publishers: [home]) {
             try await traffic.waitForConfirms(1000)
             try await bench.crash(home)
-            before = traffic.ledger.confirmed
+            confirmedBeforeCrash = traffic.ledger.confirmed
             try await bench.restartAll()
         }
         let lost = traffic.ledger.missing
@@ -72,8 +73,9 @@ struct ConfirmsDrill {
             bench.target.control?.cutsPower == true ? "" : " Only a crash of the whole machine tests the disk itself."
         return Outcome(
             holds: lost == 0,
-            "\(before.grouped) messages were confirmed before the crash; \(lost.grouped) were lost.\(limit)",
-            figures: ["confirmed": before, "lost": lost])
+            "\(confirmedBeforeCrash.grouped) messages were confirmed before the crash; "
+                + "\(lost.grouped) were lost.\(limit)",
+            figures: ["confirmed": confirmedBeforeCrash, "lost": lost])
     }
 
     private func refusal() async throws -> Outcome {

@@ -31,6 +31,8 @@ struct DurabilityDrill {
         var names: (exchange: String, queue: String)?
     }
 
+    /// Sets up one of the eight cases. The three bits of `number` make the exchange, the queue and the messages
+    /// transient.
     private func prepare(_ number: Int) async throws -> Case {
         var testCase = Case(
             isExchangeDurable: number & 4 == 0, isQueueDurable: number & 2 == 0, isPersistent: number & 1 == 0)
@@ -57,7 +59,7 @@ struct DurabilityDrill {
         try await bench.restartAll()
         var table = DrillReport.Table(["exchange", "queue", "message", "what came back"])
         var lost = 0
-        var extra = 0
+        var transientKept = 0
         for testCase in cases {
             var back = "refused: no transient queues"
             if let names = testCase.names {
@@ -73,7 +75,7 @@ struct DurabilityDrill {
                 let isMissingSomeMessages = promised[3] && found[3] && count != Self.count
                 lost += zip(promised, found).count { $0 && !$1 }
                 if isMissingSomeMessages { lost += 1 }
-                extra += zip(promised, found).count { !$0 && $1 }
+                transientKept += zip(promised, found).count { !$0 && $1 }
                 let things = zip(["exchange", "queue", "binding", (count ?? 0).counting("message")], found).filter(\.1)
                     .map(\.0)
                 back = things.isEmpty ? "nothing" : things.joined(separator: ", ")
@@ -87,8 +89,9 @@ struct DurabilityDrill {
         return Outcome(
             holds: lost == 0,
             (lost == 0 ? "Everything durable came back." : "\(lost.counting("durable item")) did not come back.")
-                + (extra == 0 ? " Nothing transient did." : " So did some transient items; do not rely on that."),
-            figures: ["lost": lost, "transient_kept": extra], table: table)
+                + (transientKept == 0
+                    ? " Nothing transient did." : " So did some transient items; do not rely on that."),
+            figures: ["lost": lost, "transient_kept": transientKept], table: table)
     }
 
     /// Whether the exchange exists, how many messages the queue has, and whether a new message gets there.

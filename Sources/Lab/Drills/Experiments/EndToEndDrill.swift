@@ -2,7 +2,7 @@ internal import WarrenAMQP
 internal import WarrenDrillModel
 internal import WarrenManagementModel
 
-/// Confirms, a quorum queue, manual acks and a prefetch together, under random crashes.
+/// Tests confirms, a quorum queue, manual acks and a prefetch together, while nodes and clients crash at random.
 struct EndToEndDrill {
     let bench: DrillRun
 
@@ -12,6 +12,7 @@ struct EndToEndDrill {
             "With confirms, a quorum queue and manual acks, no confirmed message is lost.",
             did: "Ran two publishers and two consumers for \(bench.options.duration.words), and crashed \(victims) at "
                 + "random (seed \(bench.options.seed)).", experiment)
+        // If nodes cannot be crashed, add a check that is always skipped, so that the report shows what was not tested.
         guard bench.target.control == nil else { return }
         try await bench.check(
             "The same holds when nodes crash.", did: "Crashed nodes at random.", needs: [.crashes], experiment)
@@ -73,7 +74,7 @@ struct EndToEndDrill {
 
     private func pause() async throws { try await Task.sleep(for: .milliseconds(bench.random(in: 100...1200))) }
 
-    /// Crashes one node, and every fourth time a second one while the first is down.
+    /// Crashes one node, and in one of four cases a second node while the first is down. Then restarts them.
     private func crashNodes(counting count: inout Int) async throws {
         let wanted = bench.random(in: 1...4) == 1 ? 2 : 1
         for _ in 0..<min(bench.nodes.count, wanted) {

@@ -1,12 +1,12 @@
 internal import WarrenManagementModel
 
-/// Mirrored classic queues (RabbitMQ 3, "Classic Queue Mirroring").
+/// Tests which messages a mirrored classic queue loses when its leader crashes (RabbitMQ 3, "Classic Queue Mirroring").
 struct MirroredDrill {
     let bench: DrillRun
 
     /// The number of messages published before the mirrors are added.
     private static let older = 1000
-    /// The number of messages published after that.
+    /// The number of messages published after the mirrors are added.
     private static let newer = 500
     private static let needs: [DrillRun.Precondition] = [.management, .nodes(3), .crashes]
 
@@ -35,7 +35,8 @@ struct MirroredDrill {
             + "\(Self.newer) newer ones. All had been confirmed."
     }
 
-    /// Returns how many of the older and of the newer messages were lost.
+    /// Mirrors a queue with the policy `settings` and crashes its leader. Returns how many of the older and of the
+    /// newer messages were lost.
     private func failOver(_ name: String, _ settings: [String: JSONValue]) async throws -> (older: Int, newer: Int) {
         let broker = try await bench.manage { endpoint throws(EndpointError) in try await endpoint.capabilities() }
         guard broker?.mirrorsQueues == true else {
@@ -46,17 +47,17 @@ struct MirroredDrill {
         let client = try await bench.publisher(at: leader)
         try await client.fill(0..<Self.older, to: .queue(queue))
         try await bench.setPolicy(settings.merging(["ha-mode": "all"]) { $1 }, for: queue)
-        let others = bench.nodes.count - 1
+        let otherNodes = bench.nodes.count - 1
         try await bench.wait(for: "the mirrors") {
             let info = try await bench.describe(queue)
-            let ready = settings["ha-sync-mode"] == "automatic" ? info?.synchronisedMirrors : info?.mirrors
-            return ready?.count ?? 0 >= others ? true : nil
+            let readyMirrors = settings["ha-sync-mode"] == "automatic" ? info?.synchronisedMirrors : info?.mirrors
+            return readyMirrors?.count ?? 0 >= otherNodes ? true : nil
         }
         try await client.fill(Self.older..<Self.older + Self.newer, to: .queue(queue))
         try await bench.crash(leader)
         let found = Set(try await bench.drain(queue, at: bench.running[0]))
         try await bench.restartAll()
-        let old = found.count { $0 < Self.older }
-        return (Self.older - old, Self.newer - (found.count - old))
+        let olderFound = found.count { $0 < Self.older }
+        return (Self.older - olderFound, Self.newer - (found.count - olderFound))
     }
 }

@@ -2,13 +2,13 @@ internal import WarrenAMQP
 internal import WarrenDrillModel
 internal import WarrenManagementModel
 
-/// `basic.qos` (RabbitMQ, "Consumer Prefetch").
+/// Tests the prefetch limit, `basic.qos`, and measures its effect on rate and memory (RabbitMQ, "Consumer Prefetch").
 struct PrefetchDrill {
     let bench: DrillRun
 
-    /// The prefetches that are measured; 0 is no limit.
+    /// The prefetch values whose rates are measured; 0 means no limit.
     private static let sizes = [1, 10, 100, 1000, 0]
-    /// The share of the best rate that is good enough.
+    /// A prefetch is large enough if it reaches this fraction of the best measured rate.
     private static let goodEnoughShare = 0.95
 
     func run() async throws {
@@ -38,8 +38,9 @@ struct PrefetchDrill {
             "It got \(first.count), and after the acks \(more.count) more; \(ready) stayed in the queue.")
     }
 
-    /// Returns the new deliveries. None is missed, because the broker replies to `queue.declare` only after the
-    /// deliveries that it has already sent.
+    /// Waits for at least `count` new deliveries, and returns all that the broker has sent. A passive `queue.declare`
+    /// makes sure that none is still in transit, because the broker's reply arrives after the deliveries sent before
+    /// it.
     private func held(by consumer: DrillClient, of queue: String, atLeast count: Int) async throws -> [DrillClient
         .Delivery]
     {
@@ -53,7 +54,7 @@ struct PrefetchDrill {
         let publisher = try await bench.publisher(at: bench.first)
         let backlog = max(2000, (bench.options.measuring / .seconds(1) * 40_000).whole)
         var samples = Self.sizes.map { _ in [Double]() }
-        // The sizes take turns, so that other work on the machine disturbs them all alike.
+        // Each round measures every prefetch once, so that other work on the machine disturbs all results equally.
         for round in 1...3 {
             for (place, size) in Self.sizes.enumerated() {
                 bench.reportProgress("Round \(round) of 3, prefetch \(Self.words(size)).")
@@ -62,6 +63,7 @@ struct PrefetchDrill {
                 samples[place].append(try await rate(of: queue, backlog: backlog, prefetch: size))
             }
         }
+        // The median of the three rounds.
         let rates = samples.map { $0.sorted()[1] }
         let best = rates.max() ?? 0
         let smallest = Self.sizes[rates.firstIndex { $0 >= best * Self.goodEnoughShare } ?? 0]

@@ -3,12 +3,12 @@ internal import WarrenAMQPClient
 internal import WarrenDrillModel
 internal import WarrenManagementModel
 
-/// Quorum queues (RabbitMQ, "Quorum Queues").
+/// Tests how a quorum queue handles crashed members and poison messages (RabbitMQ, "Quorum Queues").
 struct QuorumDrill {
     let bench: DrillRun
 
     private static let count = 500
-    /// How long a queue without a majority is watched.
+    /// How long the drill waits for confirms from a queue that has lost its majority.
     private static let observationTime = Duration.seconds(5)
     private static let needs: [DrillRun.Precondition] = [.nodes(3), .crashes]
 
@@ -41,8 +41,8 @@ struct QuorumDrill {
         return (queue, try await bench.home(of: queue, declaredOn: bench.last))
     }
 
-    /// Declares a queue and waits until all its members run. The declaration itself succeeds as soon as a majority
-    /// runs.
+    /// Declares a queue and waits until all its members are online. The wait is needed because the declaration succeeds
+    /// as soon as a majority is online.
     private func declareWithAllMembers(_ name: String) async throws -> (queue: String, leader: DrillNode) {
         let (queue, leader) = try await declare(name)
         try await bench.settle()
@@ -80,6 +80,7 @@ struct QuorumDrill {
 
     private func minority() async throws -> Outcome {
         let (queue, _) = try await declareWithAllMembers("minority")
+        // Crash the largest possible minority.
         for node in bench.nodes.suffix((bench.nodes.count - 1) / 2) { try await bench.crash(node) }
         let traffic = Traffic(bench, queue: queue)
         try await traffic.run(publishers: [bench.first], consumers: [bench.running[1]]) {
@@ -97,8 +98,9 @@ struct QuorumDrill {
         let (queue, _) = try await declareWithAllMembers("majority")
         let client = try await bench.publisher(at: bench.first)
         try await client.fill(0..<Self.count, to: .queue(queue))
+        // Crash the smallest possible majority.
         for node in bench.nodes.suffix((bench.nodes.count + 1) / 2).reversed() { try await bench.crash(node) }
-        let left = bench.running.count
+        let runningNodes = bench.running.count
         client.publish(Self.count..<Self.count + 100, to: .queue(queue))
         let deadline = ContinuousClock.now + Self.observationTime
         try await client.wait(for: "the observation to end") {
@@ -115,24 +117,25 @@ struct QuorumDrill {
             }
         await client.crash()
         try await bench.restartAll()
-        let back = Set(try await bench.drain(queue, at: bench.first)).count { $0 < Self.count }
+        let recovered = Set(try await bench.drain(queue, at: bench.first)).count { $0 < Self.count }
         return Outcome(
-            holds: answers.confirmed == 0 && back == Self.count,
-            "With \(left) of \(bench.nodes.count) nodes \(answers.confirmed) were confirmed; \(symptom). After the restart "
-                + "\(back) of \(Self.count) were back.",
-            figures: ["confirmed_without_majority": answers.confirmed, "lost": Self.count - back])
+            holds: answers.confirmed == 0 && recovered == Self.count,
+            "With \(runningNodes) of \(bench.nodes.count) nodes \(answers.confirmed) were confirmed; \(symptom). "
+                + "After the restart \(recovered) of \(Self.count) were back.",
+            figures: ["confirmed_without_majority": answers.confirmed, "lost": Self.count - recovered])
     }
 
     private func poison() async throws -> Outcome {
         let dead = try await declare("dead").queue
-        let keeping: FieldTable = [
+        let deadLettering: FieldTable = [
             "x-dead-letter-exchange": .string(""), "x-dead-letter-routing-key": .string(dead),
             "x-dead-letter-strategy": .string("at-least-once"), "x-overflow": .string("reject-publish"),
         ]
         var table = DrillReport.Table(["queue", "deliveries", "kept", "dead letters"])
         var holds = true
+        // The index of each case is also the number of dead letters that it should produce: 0, then 1.
         for (letters, (words, arguments)) in [
-            ("no dead-letter exchange", [:]), ("dead-letters at least once", keeping),
+            ("no dead-letter exchange", [:]), ("dead-letters at least once", deadLettering),
         ].enumerated() {
             let queue = try await declare("poison-\(letters)", arguments.with(["x-delivery-limit": .int32(2)])).queue
             try await bench.publisher(at: bench.last).fill([0], to: .queue(queue))
@@ -148,7 +151,8 @@ struct QuorumDrill {
             table: table)
     }
 
-    /// Lets up to three consumers die with the message; returns how many got it.
+    /// Lets up to three consumers in turn receive the queue's message and crash without an ack. Returns how many of
+    /// them received it.
     private func crashConsumers(of queue: String) async throws -> Int {
         for crashes in 0..<3 {
             let consumer = try await bench.connect(to: bench.last)

@@ -4,7 +4,7 @@ internal import WarrenDrillModel
 internal import WarrenLoad
 internal import WarrenManagementModel
 
-/// `tx.commit` and `tx.rollback` (RabbitMQ, "Broker Semantics").
+/// Tests whether transactions are atomic, and measures their cost (RabbitMQ, "Broker Semantics").
 struct TransactionsDrill {
     let bench: DrillRun
 
@@ -79,10 +79,11 @@ struct TransactionsDrill {
         try await client.call(TxRollback())
         try await client.call(TxCommit())
         await client.close()
+        // Give the broker time to requeue the deliveries of the closed connection.
         _ = try await bench.count(queue, at: bench.first, becoming: 10)
-        let left = try await bench.drain(queue, at: bench.first)
-        let old = left.count { $0 < 10 }
-        let new = left.count { $0 >= 10 }
+        let remaining = try await bench.drain(queue, at: bench.first)
+        let old = remaining.count { $0 < 10 }
+        let new = remaining.count { $0 >= 10 }
         return Outcome(
             holds: old == 10 && new == 0,
             "\(new) of the published messages arrived; \(old) of the acknowledged ones were still in the queue.")
@@ -110,7 +111,8 @@ struct TransactionsDrill {
             counts == [expected, expected], "The commit \(answer); the queues have \(counts.listed) messages.\(beyond)")
     }
 
-    /// Only Warren promises that a transaction is atomic.
+    /// Returns the outcome of an atomicity check. Only Warren promises that a transaction is atomic, so on other
+    /// brokers a partial transaction "fails as documented".
     private func atomic(_ isWhole: Bool, _ saw: String, figures: [String: Int] = [:]) -> Outcome {
         var outcome = Outcome(holds: isWhole, saw, figures: figures)
         if !isWhole, bench.product != "Warren" {
@@ -125,8 +127,8 @@ struct TransactionsDrill {
 
     private func crash() async throws -> Outcome {
         let queues = try await queues("crash")
-        var whole = 0
-        var none = 0
+        var timesComplete = 0
+        var timesAbsent = 0
         var total = 0
         for round in 1...Self.crashes {
             let committed = try await commitUntilCrash(queues)
@@ -142,9 +144,9 @@ struct TransactionsDrill {
             }
             let parts = found.map { $0.count(where: openNumbers.contains) }
             if parts.allSatisfy({ $0 == 0 }) {
-                none += 1
+                timesAbsent += 1
             } else if parts.allSatisfy({ $0 == Self.size }) {
-                whole += 1
+                timesComplete += 1
             } else {
                 return atomic(
                     false,
@@ -156,14 +158,15 @@ struct TransactionsDrill {
         }
         return Outcome(
             holds: true,
-            "The open transaction was complete after \(whole) of \(Self.crashes) crashes, "
-                + "and absent after \(none). "
+            "The open transaction was complete after \(timesComplete) of \(Self.crashes) crashes, "
+                + "and absent after \(timesAbsent). "
                 + "The \(total.grouped) committed ones were complete."
                 + (bench.product == "Warren" ? "" : " That may be luck: AMQP 0-9-1 promises it only for one queue."),
             figures: ["crashes": Self.crashes, "lost": 0, "partial": 0])
     }
 
-    /// Returns the number of transactions whose commit was answered.
+    /// Commits one transaction after another, and crashes the client's node after a random delay. Returns the number of
+    /// commits that the broker answered.
     private func commitUntilCrash(_ queues: [String]) async throws -> Int {
         let client = try await transacting(at: bench.last)
         let delay = Duration.microseconds(bench.random(in: 20_000...100_000))
@@ -183,13 +186,13 @@ struct TransactionsDrill {
         return await committed
     }
 
-    /// The messages of each queue. A restarted node may still be completing a transaction, so the counts get some time
-    /// to agree.
+    /// Drains the queues and returns the message numbers in each. A restarted node may still be completing a
+    /// transaction, so this first waits a while for all queues to reach the same length.
     private func contents(of queues: [String]) async throws -> [Set<Int>] {
-        let own = try await bench.wait(for: "the restarted node's queue") {
+        let firstLength = try await bench.wait(for: "the restarted node's queue") {
             try await bench.count(queues[0], at: bench.last)
         }
-        for queue in queues.dropFirst() { _ = try await bench.count(queue, at: bench.last, becoming: own) }
+        for queue in queues.dropFirst() { _ = try await bench.count(queue, at: bench.last, becoming: firstLength) }
         var found: [Set<Int>] = []
         for queue in queues { found.append(Set(try await bench.drain(queue, at: bench.last))) }
         return found
@@ -203,13 +206,15 @@ struct TransactionsDrill {
         for size in [1, 10, 100, 1000] {
             let committed = try await bench.rate { $0.transactionSize = size }
             let confirmed = try await bench.rate(confirmingBatchesOf: size)
-            let same = "\((confirmed / committed).rough)×"
-            let worst = "\((best / committed).rough)×"
-            table.rows.append([size.grouped, committed.whole.grouped, confirmed.whole.grouped, same, worst])
+            let batchRatio = "\((confirmed / committed).rough)×"
+            let asyncRatio = "\((best / committed).rough)×"
+            table.rows.append([size.grouped, committed.whole.grouped, confirmed.whole.grouped, batchRatio, asyncRatio])
             table.bars.append(committed)
             figures["tx_\(size)_per_second"] = committed.whole
             figures["confirms_\(size)_per_second"] = confirmed.whole
-            if size == 1 { first = "\(worst) slower than asynchronous confirms (\(best.whole.grouped)/s), and \(same)" }
+            if size == 1 {
+                first = "\(asyncRatio) slower than asynchronous confirms (\(best.whole.grouped)/s), and \(batchRatio)"
+            }
         }
         return Outcome(
             measured: "One message in each transaction is \(first) slower than waiting for each confirm.",
@@ -219,7 +224,7 @@ struct TransactionsDrill {
 }
 
 extension [Int] {
-    /// "1, 2 and 3".
+    /// The numbers as an English list, such as "1, 2 and 3".
     var listed: String {
         let texts = map(\.grouped)
         return texts.count < 2

@@ -9,8 +9,9 @@ package import WarrenManagementModel
 /// Returns the AMQP addresses that reach the console's broker. If `vhost` is nil, each address keeps its own vhost.
 package typealias ProvenAddresses = @Sendable (_ vhost: String?) async throws(EndpointError) -> [AMQPURI]
 
-/// Declares one quorum queue through each node, so that this node leads it, and then publishes to every queue and consumes
-/// from it through every node. Like most clients it stays connected while confirms are late.
+/// Measures outages as a client sees them. The probe declares one quorum queue through each node, so that each node
+/// leads one queue. Then it publishes to and consumes from every queue through every node. Like most clients, it stays
+/// connected while confirms are late.
 package struct ConfirmProbe: ConfirmProbing {
     /// A node's display name and its AMQP address.
     package typealias Target = (name: String, address: AMQPURI)
@@ -21,7 +22,7 @@ package struct ConfirmProbe: ConfirmProbing {
 
     private let targets: @Sendable (_ vhost: String) async throws(EndpointError) -> [Target]
 
-    /// Creates a probe that calls `targets` for the nodes of a vhost when it starts.
+    /// Creates a probe. When the probe starts, it calls `targets` to find the nodes that serve its vhost.
     package init(targets: @escaping @Sendable (_ vhost: String) async throws(EndpointError) -> [Target]) {
         self.targets = targets
     }
@@ -44,6 +45,7 @@ package struct ConfirmProbe: ConfirmProbing {
                 ProbeLedger(name, nodes: nodes.map(\.name), queues: queues, at: now()), queues: queues, now: now)
             await withDiscardingTaskGroup { group in
                 for (place, node) in nodes.enumerated() { group.addTask { await run.work(node.address, as: place) } }
+                // Report periodically until the task is cancelled.
                 repeat { report(run.reading()) } while (try? await Task.sleep(for: Self.reportInterval)) != nil
                 last = run.reading()
             }
@@ -80,6 +82,7 @@ package struct ConfirmProbe: ConfirmProbing {
                 await connection.close()
             } catch {
                 await connection.abort()
+                // Only a refusal proves that the queue was not created. After other errors it must be deleted.
                 if case .refused = error { queues.removeLast() }
                 throw error
             }
@@ -87,7 +90,7 @@ package struct ConfirmProbe: ConfirmProbing {
         if queues.isEmpty { throw failure }
     }
 
-    /// Deletes the queues through all nodes at once, because one of them may hang. Returns whether the queues are gone.
+    /// Asks all nodes at once to delete the queues, because any one node may hang. Returns whether a node succeeded.
     private static func delete(_ queues: [String], through nodes: [Target]) async -> Bool {
         if queues.isEmpty { return true }
         let (results, done) = AsyncStream.makeStream(of: Bool.self)
@@ -110,13 +113,13 @@ package struct ConfirmProbe: ConfirmProbing {
 
 /// The publishers and consumers of a running probe.
 private final class ProbeRun: Sendable {
-    /// Publishing pauses at this many unconfirmed messages on one route.
+    /// A publisher pauses while this many of its messages are unconfirmed.
     private static let maxUnconfirmed = 100
-    /// After the loss of a node, some channels of RabbitMQ 3.10 refuse every message permanently. A new channel accepts
-    /// them.
+    /// The publisher reconnects after this many nacks in a row. After the loss of a node, some channels of RabbitMQ
+    /// 3.10 refuse every message permanently, while a new channel works.
     private static let maxRefusals = 5
 
-    /// All connections share this event loop, so that a beat wakes only one thread.
+    /// All connections share this event loop, so that each periodic round of publishes wakes only one thread.
     private let loop = MultiThreadedEventLoopGroup.singleton.next()
     private let ledger: Mutex<ProbeLedger>
     private let queues: [String]
@@ -130,7 +133,7 @@ private final class ProbeRun: Sendable {
 
     func reading() -> ProbeReading { ledger.withLock { $0.reading(at: now()) } }
 
-    /// Keeps a connection to one node until the task is cancelled.
+    /// Publishes and consumes through one node, and reconnects after each failure, until the task is cancelled.
     func work(_ address: AMQPURI, as node: Int) async {
         repeat {
             let failure: ClientError?
@@ -140,7 +143,7 @@ private final class ProbeRun: Sendable {
                 failure = await withTaskCancellationHandler {
                     await work(on: connection, as: node)
                 } onCancel: {
-                    // A node that hangs would answer neither a call nor a close.
+                    // Abort instead of closing, because a node that hangs would never reply to a close.
                     Task { await connection.abort() }
                 }
             } catch {
@@ -150,8 +153,8 @@ private final class ProbeRun: Sendable {
         } while (try? await Task.sleep(for: ProbeReading.interval)) != nil
     }
 
-    /// Works on every queue until one of them fails. Each publisher and consumer has its own channel, so that none
-    /// waits for another.
+    /// Runs a publisher and a consumer for every queue until one of them fails, and returns its error. Each has its own
+    /// channel, so that none waits for another.
     private func work(on connection: ClientConnection, as node: Int) async -> ClientError? {
         await withTaskGroup(of: ClientError?.self) { group in
             for queue in queues.indices {

@@ -3,21 +3,22 @@ import WarrenManagementModel
 
 /// Counts a probe's messages and outages. It does no I/O and reads no clock. All times are in milliseconds.
 struct ProbeLedger: Sendable {
-    /// The path of a publish through one node into one queue. Both are indices.
+    /// The path of a publish: the index of the node that it is sent through, and the index of its queue.
     struct Route: Hashable, Sendable {
         let node: Int
         let queue: Int
     }
 
-    /// A longer time between two confirms is an outage.
+    /// A gap between two confirms counts as an outage if it is longer than this.
     static let maxPause = 3 * (ProbeReading.interval / .milliseconds(1))
-    /// A confirmed message that takes longer to arrive is overdue.
+    /// A confirmed message is overdue if it has not been delivered within this time.
     private static let deliveryTime = 1_000.0
-    /// An overdue message is lost once every route has worked for this time.
+    /// An overdue message counts as lost once this time has passed since its confirm and since the last outage on any
+    /// route.
     static let lossTime = 10_000.0
     private static let maxOutages = 100
 
-    /// The outages of one series of confirms.
+    /// The outages of one route or one queue, detected from the gaps between its confirms.
     private struct Track {
         var last: Double
         var ended: [ProbeReading.Outage] = []
@@ -36,7 +37,7 @@ struct ProbeLedger: Sendable {
     private var routes: [[Track]]
     private var queues: [Track]
     private var published = 0
-    /// The messages that have not arrived, each with the time of its confirm if it has one.
+    /// The numbers of the undelivered messages, each with the time of its confirm, or nil if it is unconfirmed.
     private var undelivered: [Int: Double?] = [:]
     private var lost: Set<Int> = []
 
@@ -64,6 +65,7 @@ struct ProbeLedger: Sendable {
 
     mutating func deliver(_ number: Int) {
         guard (1...max(1, published)).contains(number) else { return }
+        // A message that is neither undelivered nor lost has been delivered before.
         if undelivered.removeValue(forKey: number) == nil, lost.remove(number) == nil { totals.duplicated += 1 }
     }
 
@@ -99,6 +101,7 @@ struct ProbeLedger: Sendable {
                 joined.append(outage)
                 continue
             }
+            // A nil end means that the outage continues, so the merged outage continues too.
             joined[joined.count - 1].to = last.to.flatMap { end in outage.to.map { max(end, $0) } }
         }
         return joined.suffix(maxOutages)

@@ -3,8 +3,8 @@ internal import WarrenAMQP
 internal import WarrenAMQPClient
 internal import WarrenLoad
 
-/// One connection with one channel, for experiments. The body of each message begins with its number. The client
-/// collects what the broker sends, and an experiment waits for it.
+/// A client for experiments: one connection with one channel. The body of each message begins with the message's
+/// number. The client records the confirms and deliveries that arrive, so that an experiment can wait for them.
 final class DrillClient: Sendable {
     /// Where and how messages are published.
     struct Route {
@@ -36,11 +36,11 @@ final class DrillClient: Sendable {
 
     /// Who acknowledges deliveries.
     enum Acks {
-        /// The broker, when it sends them.
+        /// The broker treats each delivery as acknowledged when it sends it (`no-ack`).
         case automatic
-        /// The client, each one as it arrives.
+        /// The client acknowledges each delivery as it arrives.
         case atOnce
-        /// The experiment.
+        /// The experiment acknowledges deliveries by calling `acknowledge(through:)`.
         case byHand
     }
 
@@ -53,13 +53,13 @@ final class DrillClient: Sendable {
         fileprivate var isClosed = false
         fileprivate var isConfirming = false
         fileprivate var acksAtOnce = false
-        /// The publishes without an answer, by their tags.
+        /// The publishes that are neither confirmed nor nacked yet, by delivery tag.
         fileprivate var open: [UInt64: (number: Int, at: ContinuousClock.Instant)] = [:]
         fileprivate var tags: (oldestOpen: UInt64, last: UInt64) = (1, 0)
         fileprivate var returned: Set<Int> = []
     }
 
-    /// How long a broker may take to answer a method. This leaves time for a second attempt.
+    /// How long a broker may take to reply to a method: half of a step's time limit, so that a second attempt fits.
     static let replyLimit = DrillRun.patience / 2
 
     let node: DrillNode
@@ -108,6 +108,7 @@ final class DrillClient: Sendable {
         try await call(ConfirmSelect())
     }
 
+    /// Runs `work`, and aborts the connection if `limit` passes or the task is cancelled first.
     private static func limited<Value>(
         _ connection: ClientConnection, to limit: Duration, _ work: () async throws -> Value
     ) async throws -> Value {
@@ -133,7 +134,7 @@ final class DrillClient: Sendable {
     }
 
     /// Waits until `condition` returns true.
-    /// - Throws: The error that ends the channel first, `DrillError.late` after `limit`, or `DrillError.setup` if the
+    /// - Throws: The channel's error if it ends first, `DrillError.late` after `limit`, or `DrillError.setup` if the
     ///   broker blocks publishers.
     func wait(for what: String, within limit: Duration = DrillRun.patience, until condition: (Seen) -> Bool)
         async throws
@@ -170,7 +171,7 @@ final class DrillClient: Sendable {
         await connection.close()
     }
 
-    /// Closes the socket, as the death of the process would.
+    /// Closes the socket without an AMQP close, as if the client's process had died.
     func crash() async {
         seen.withLock { $0.isClosed = true }
         await connection.abort()
@@ -217,7 +218,7 @@ final class DrillClient: Sendable {
             "the broker confirmed only \(confirmed) of \(numbers.count) messages; a policy may limit the queue")
     }
 
-    /// The answers since the last call.
+    /// Returns and clears the broker's answers to publishes that have arrived since the last call.
     func takeAnswers() -> [Answer] { seen.withLock { exchange(&$0.answers, with: []) } }
 
     private func settle(_ tag: UInt64, _ multiple: Bool, _ isAck: Bool) {
@@ -226,7 +227,8 @@ final class DrillClient: Sendable {
             guard tag <= seen.tags.last else { return }
             for each in stride(from: multiple ? seen.tags.oldestOpen : tag, through: tag, by: 1) {
                 guard let (number, at) = seen.open.removeValue(forKey: each) else { continue }
-                // LavinMQ 2.9 returns a mandatory message that a full queue refuses, and then nacks it.
+                // A nack takes precedence over a return, because LavinMQ 2.9 sends both for a mandatory message that a
+                // full queue refuses.
                 let wasReturned = seen.returned.remove(number) != nil
                 let kindOfAck: Answer.Kind = wasReturned ? .returned : .confirmed
                 let kind = isAck ? kindOfAck : .refused
@@ -238,14 +240,14 @@ final class DrillClient: Sendable {
 
     // MARK: Consuming
 
-    /// Subscribes; a prefetch of 0 is no limit.
+    /// Starts consuming from a queue. A prefetch of 0 means no limit.
     func consume(_ queue: String, prefetch: Int = 0, acks: Acks) async throws {
         seen.withLock { $0.acksAtOnce = acks == .atOnce }
         try await call(BasicQos(prefetchCount: UInt16(clamping: prefetch)))
         try await call(BasicConsume(queue: queue, noAck: acks == .automatic))
     }
 
-    /// The deliveries since the last call.
+    /// Returns and clears the deliveries that have arrived since the last call.
     func takeDeliveries() -> [Delivery] { seen.withLock { exchange(&$0.deliveries, with: []) } }
 
     /// Waits for at least `count` new deliveries, and returns all new ones.

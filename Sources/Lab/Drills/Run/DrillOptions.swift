@@ -1,6 +1,6 @@
-/// How long drills run.
+/// The durations and the random seed of a drill.
 package struct DrillOptions: Sendable {
-    /// How long `end-to-end` crashes nodes and clients.
+    /// How long the `end-to-end` drill keeps crashing nodes and clients.
     package var duration: Duration = .seconds(60)
     /// How long each rate is measured.
     package var measuring: Duration = .seconds(1)

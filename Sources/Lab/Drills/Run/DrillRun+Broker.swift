@@ -4,15 +4,15 @@ internal import WarrenAMQPClient
 internal import WarrenManagementModel
 internal import WarrenPattern
 
-/// Connections, declarations and nodes.
+/// The operations on the broker that experiments share: connecting, declaring, inspecting queues and crashing nodes.
 extension DrillRun {
-    /// A RabbitMQ on a busy machine takes minutes to start.
+    /// How long a restarted node may take to accept clients. On a busy machine, RabbitMQ takes minutes to start.
     private static let nodeStartTimeout = Duration.seconds(300)
     /// The pause between two polls starts at the lower bound and doubles up to the upper bound.
     private static let pollPauses = Duration.milliseconds(5)...Duration.milliseconds(250)
     /// The broker deletes a drill's unused queues after this time, in case this process is killed.
     private static let queueExpiryMilliseconds: Int32 = 3_600_000
-    /// The drill's policies have at least this priority, so that they outrank the broker's own.
+    /// The drill's policies have at least this priority, so that they outrank the policies that the broker already has.
     private static let basePolicyPriority = 1_000_000
     /// How long a queue may take to reach an expected length.
     private static let countTimeout = Duration.seconds(10)
@@ -61,6 +61,7 @@ extension DrillRun {
                 if let value = try await poll() { return value }
                 reason = ""
             } catch let error as ClientError {
+                // ACCESS_REFUSED is permanent, so retrying would not help.
                 if case .refused(code: 403, _) = error { throw error }
                 reason = " (\(error))"
             }
@@ -85,7 +86,8 @@ extension DrillRun {
 
     // MARK: Declarations
 
-    /// Declares a queue through a node, which becomes its home or its leader. Returns its full name.
+    /// Declares a queue through a node, which becomes the queue's home node or leader. Returns the queue's name with
+    /// the run's prefix.
     func declareQueue(
         _ name: String, on node: DrillNode, _ arguments: FieldTable = .classic, isDurable: Bool = true,
         isAutoDelete: Bool = false
@@ -99,13 +101,14 @@ extension DrillRun {
         do {
             _ = try await briefly(at: node) { try await $0.call(method) }
         } catch ClientError.refused(let code, let text) {
+            // The broker refused, so there is no queue to delete at the end.
             state.withLock { $0.queues.removeAll { $0 == queue } }
             throw ClientError.refused(code: code, text: text)
         }
         return queue
     }
 
-    /// Declares a fanout exchange and binds queues to it. Returns its full name.
+    /// Declares a fanout exchange and binds queues to it. Returns the exchange's name with the run's prefix.
     func declareExchange(_ name: String, to queues: [String], isDurable: Bool = true) async throws -> String {
         let exchange = prefix + name
         state.withLock { $0.exchanges.append(exchange) }
@@ -116,8 +119,8 @@ extension DrillRun {
         return exchange
     }
 
-    /// Sets a policy for the queues and exchanges whose names begin with `start`. It outranks the broker's own policies,
-    /// and the drill's policies with a shorter `start`.
+    /// Sets a policy for the queues and exchanges whose names begin with `start`. It outranks the broker's own
+    /// policies, and the drill's policies with a shorter `start`.
     func setPolicy(_ definition: [String: JSONValue], for start: String) async throws {
         let policy = PolicyInfo(
             vhost: vhost, name: start + "*", pattern: "^" + start.replacing(".", with: "\\."),
@@ -131,22 +134,24 @@ extension DrillRun {
         }
     }
 
-    /// Keeps the broker's policies away from the drill: their limits would look like losses, and their dead-letter
-    /// exchanges would put the drill's messages into the user's queues.
+    /// Prevents the broker's existing policies from applying to the drill's queues. Their limits would look like
+    /// message loss, and their dead-letter exchanges would put the drill's messages into the user's queues.
     func shieldFromPolicies() async throws {
         guard !target.management.isEmpty else { return }
         let all = try await manage { endpoint throws(EndpointError) in try await endpoint.allPolicies(vhost: vhost) }
         state.withLock { $0.operatorPolicies = all?.filter(\.isOperator) ?? [] }
         try checkOperatorPolicies(for: prefix)
-        // Only one policy applies to an object. This one displaces the others, and its limit is never reached.
+        // Only one policy applies to an object, so displace the existing ones with a policy that has no effect: a
+        // length limit that is never reached.
         if all?.contains(where: { !$0.isOperator }) == true {
             try await setPolicy(["max-length": 2_000_000_000], for: prefix)
         }
     }
 
-    /// Throws if an operator policy applies to a queue: no policy of the drill could override it.
+    /// Throws if an operator policy applies to the queue, because the drill's policies cannot override it.
     private func checkOperatorPolicies(for queue: String) throws {
         let all = state.withLock { $0.operatorPolicies }
+        // A pattern that cannot be evaluated counts as a match.
         guard let limiting = all.first(where: { (try? Pattern($0.pattern).matches(queue)) != false }) else {
             return
         }
@@ -181,8 +186,8 @@ extension DrillRun {
         }
     }
 
-    /// Waits until a queue has `wanted` ready messages. If that takes too long, returns the actual number. Nil means
-    /// that the queue does not exist.
+    /// Waits until a queue has `wanted` ready messages and returns that number, or the actual number after a timeout.
+    /// In both `wanted` and the result, nil means that the queue does not exist.
     func count(_ queue: String, at node: DrillNode, becoming wanted: Int?) async throws -> Int? {
         do {
             try await wait(for: "a count", within: Self.countTimeout) {
@@ -203,7 +208,7 @@ extension DrillRun {
                 let mark = -Int.random(in: 1...Int.max)
                 try await client.selectConfirms()
                 client.publish([mark], to: .queue(queue))
-                // During an election a publish may get no answer. A careful client then tries again on a new channel.
+                // During an election a publish may get no answer. In that case, retry on a new channel.
                 let deadline = ContinuousClock.now + Self.confirmTimeout
                 try await client.wait(for: "a confirm") { !$0.answers.isEmpty || .now > deadline }
                 guard client.takeAnswers().confirmed == 1 else { return nil }
@@ -236,7 +241,7 @@ extension DrillRun {
         return home
     }
 
-    /// Asks the first management API that answers. Nil if it does not find the object.
+    /// Sends a request to each management API in turn until one answers. Returns nil if the answer is "not found".
     @discardableResult
     func manage<Value>(_ ask: (DrillTarget.Endpoint) async throws(EndpointError) -> Value) async throws -> Value? {
         var failure: any Error = DrillError.skipped("it requires the management API")
@@ -255,25 +260,26 @@ extension DrillRun {
 
     // MARK: Crashes
 
-    /// The verb for a crash in a report; the name of the node follows it.
+    /// The words that a report uses for crashing a node, as in "crashed the leader" or "cut the power of the leader".
     var crashed: String { target.control?.cutsPower == true ? "cut the power of" : "crashed" }
 
     /// The nodes that are up.
     var running: [DrillNode] { state.withLock { state in state.nodes.filter { !state.down.contains($0) } } }
 
-    /// Gives a broker other than Warren time to settle, because the claims are about a broker in steady use.
+    /// Pauses before a crash experiment on a broker other than Warren, because the drills' claims are about a broker in
+    /// steady use.
     func settle() async throws {
         if product != "Warren", target.control != nil { try await Task.sleep(for: Self.settlingTime) }
     }
 
-    /// Crashes a node, and makes sure that it is gone.
+    /// Crashes a node, and verifies the crash by waiting until a connection to that node ends.
     func crash(_ node: DrillNode) async throws {
         guard let control = target.control else { throw DrillError.skipped(target.whyNoCrashes) }
         let witness = try? await connect(to: node)
         try Task.checkCancellation()
-        // Mark the node as down first. A command that fails or acts late may still kill it.
+        // Mark the node as down first, so that it is restarted later. Even a command that fails may have killed it.
         state.withLock { $0.down.append(node) }
-        // A new task, so that the command is not cut short.
+        // Use a new task, so that cancelling the drill does not interrupt the command.
         try await Task { try await control.crash(node) }.value
         do {
             try await witness?.wait(for: "a node to stop", within: .seconds(25)) { $0.end != nil }
@@ -283,12 +289,13 @@ extension DrillRun {
         }
     }
 
-    /// Starts the nodes that are down and waits until all accept clients. They are started concurrently, because a node
-    /// may wait for the others.
+    /// Starts the nodes that are down and waits until all nodes accept clients. The nodes are started concurrently,
+    /// because a starting node may wait for its peers.
     func restartAll() async throws {
         guard let control = target.control else { return }
         let down = state.withLock { $0.down }
         guard !down.isEmpty else { return }
+        // Use a new task, so that cancelling the drill does not interrupt the restarts.
         try await Task {
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for node in down.reversed() {
@@ -313,7 +320,7 @@ extension DrillRun {
 }
 
 extension FieldTable {
-    /// The arguments of a classic queue. The type is named, because a vhost may have another default.
+    /// The arguments of a classic queue. The type is explicit, because a vhost may have a different default type.
     static let classic: FieldTable = ["x-queue-type": .string("classic")]
 
     /// The arguments of a quorum queue with the given number of members.

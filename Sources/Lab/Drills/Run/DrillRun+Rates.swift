@@ -4,7 +4,7 @@ internal import WarrenManagementModel
 /// Measuring publish rates.
 extension DrillRun {
     /// Measures how many persistent messages per second one publisher gets into a durable classic queue. There is no
-    /// consumer, because a broker need not write a message that is acknowledged at once.
+    /// consumer, because the broker could skip the disk write for a message that is consumed and acknowledged at once.
     func rate(_ change: (inout LoadPlan) -> Void) async throws -> Double {
         var plan = LoadPlan()
         plan.consumers = 0
@@ -36,7 +36,7 @@ extension Double {
     /// The nearest whole number.
     var whole: Int { isFinite ? Int(min(max(rounded(), -1e15), 1e15)) : 0 }
 
-    /// With one decimal below 10, else whole: "0.4", "1,250".
+    /// The number as text, with one decimal place if it is below 10 and none otherwise: "0.4", "1,250".
     var rough: String {
         let tenths = (self * 10).whole
         return tenths < 100 ? "\(tenths / 10).\(tenths % 10)" : whole.grouped
@@ -46,11 +46,11 @@ extension Double {
 extension Duration {
     var milliseconds: Double { self / .milliseconds(1) }
 
-    /// "0.4 ms", "84 ms", "2.5 s".
+    /// The duration as text for a report: "0.4 ms", "84 ms", "2.5 s".
     var words: String { milliseconds < 1000 ? "\(milliseconds.rough) ms" : "\((milliseconds / 1000).rough) s" }
 }
 
 extension String {
-    /// With a capital letter and a full stop.
+    /// The text as a sentence: capitalized, and with a full stop at the end.
     var sentence: String { prefix(1).uppercased() + dropFirst() + "." }
 }

@@ -7,11 +7,11 @@ internal import WarrenManagementModel
 
 /// Why a step of a drill did not finish.
 enum DrillError: Error, CustomStringConvertible {
-    /// The broker did not do in time what the claim says; the claim fails.
+    /// Waiting for the broker timed out, so the claim fails. The values are what was awaited and the time limit.
     case late(String, Duration)
     /// The experiment is not possible on this broker.
     case skipped(String)
-    /// The experiment could not be set up. That says nothing about the claim.
+    /// The experiment could not be set up, so the claim is neither proved nor refuted.
     case setup(String)
 
     var description: String {
@@ -22,7 +22,7 @@ enum DrillError: Error, CustomStringConvertible {
     }
 }
 
-/// What an experiment saw.
+/// The result of one experiment: its verdict, a description of what happened, and its measurements.
 struct Outcome {
     var verdict: DrillReport.Verdict
     var saw: String
@@ -66,7 +66,7 @@ final class DrillRun: Sendable {
         var operatorPolicies: [PolicyInfo] = []
     }
 
-    /// How long a broker may take for a step, also after a crash.
+    /// The default time limit for one step of an experiment. It is long enough for a broker to recover from a crash.
     static let patience = Duration.seconds(60)
 
     let target: DrillTarget
@@ -88,8 +88,8 @@ final class DrillRun: Sendable {
     }
 
     var nodes: [DrillNode] { state.withLock { $0.nodes } }
-    /// The node that experiments crash first. The first node stays up as long as possible: it may have the only
-    /// management API that was given.
+    /// The last node, which experiments crash first. They keep the first node up as long as possible, because it may
+    /// serve the only management API that the user gave.
     var last: DrillNode { nodes[nodes.count - 1] }
     var first: DrillNode { nodes[0] }
     /// The broker's name without its version.
@@ -98,8 +98,8 @@ final class DrillRun: Sendable {
 
     func random(in range: ClosedRange<Int>) -> Int { state.withLock { Int.random(in: range, using: &$0.random) } }
 
-    /// Runs one experiment and adds it to the report. If the broker is late, the experiment fails and the drill goes on.
-    /// Other errors end the drill.
+    /// Runs one experiment and adds its outcome to the report. If waiting for the broker times out, the experiment
+    /// fails and the drill continues. Other errors end the drill.
     func check(
         _ claim: String, did: String, needs: [Precondition] = [], isMain: Bool = false,
         _ experiment: () async throws -> Outcome
@@ -172,13 +172,14 @@ final class DrillRun: Sendable {
             }
         }
         await closeClients()
-        // Only the management API shows that the addresses are different nodes of one broker.
+        // Without the management API there is no proof that the addresses are different nodes of one broker, so the
+        // report says "addresses" instead of "nodes".
         let size =
             target.management.isEmpty && nodes.count > 1 ? "\(nodes.count) addresses" : nodes.count.counting("node")
         let broker = "\(state.withLock { $0.product }), \(size)"
         change { $0.broker = broker }
         try await shieldFromPolicies()
-        // A broker reports an alarm only to publishers, so publish one message that reaches no queue.
+        // Check for a resource alarm. A broker reports one only to publishers, so publish an unroutable message.
         _ = try await briefly(at: first) { client in
             try await client.selectConfirms()
             return try await client.publishAndWait([0], to: .queue(prefix))

@@ -6,9 +6,10 @@ import WarrenEngine
 import WarrenLocalCluster
 import WarrenManagementModel
 
-/// Runs each drill on a new cluster of three nodes in this process, and cuts their power.
+/// Runs each drill on a new three-node cluster in this process. Crashes are simulated power failures.
 package struct ScratchCluster: DrillRunning {
-    /// This is short enough to wait for, but longer than the other steps of the `acks` drill hold a delivery.
+    /// The broker's ack timeout in the `acks` drill: short enough to wait for, but long enough that the drill's other
+    /// steps do not trigger it.
     private static let ackTimeout = Duration.seconds(3)
 
     private let options: DrillOptions
@@ -30,6 +31,7 @@ package struct ScratchCluster: DrillRunning {
                 report = await drill.run(on: target, options: options, progress: progress)
             }
             try await cluster.stop()
+            // Throw any error from parsing the addresses only now, after the cluster has stopped.
             _ = try nodes.get()
         } catch {
             report.problems.append("The throw-away cluster failed: \(error).")
@@ -39,7 +41,7 @@ package struct ScratchCluster: DrillRunning {
     }
 }
 
-/// Runs drills on the broker of a console, and crashes none of its nodes.
+/// Runs drills on the broker that the console is connected to. It never crashes that broker's nodes.
 package struct BrokerDrills: DrillRunning {
     let management: [DrillTarget.Endpoint]
     /// The context's vhost, or nil to use the vhost of the addresses.

@@ -8,13 +8,13 @@ package struct DrillTarget: Sendable {
 
     /// The AMQP address of each node, all with the same vhost; never empty.
     package let nodes: [AMQPURI]
-    /// The management API of one node or of several. Without it, steps that need a policy are skipped.
+    /// The management APIs of one or more nodes. If this is empty, steps that need a policy are skipped.
     package var management: [Endpoint]
     /// Crashes and restarts nodes. Without it, steps that need a crash are skipped.
     package var control: (any NodeControl)?
     /// The reason that a report gives for steps that are skipped because ``control`` is nil.
     package var whyNoCrashes = "no way to crash a node was given"
-    /// The broker's time limit for an ack, if it is short enough to wait for.
+    /// The broker's timeout for consumer acks, or nil unless it is short enough for a drill to wait for.
     package var ackTimeout: Duration?
 
     /// Creates a target. `nodes` must not be empty.
@@ -30,7 +30,7 @@ package struct DrillTarget: Sendable {
 package struct DrillNode: Hashable, Sendable {
     /// Its index among the target's nodes, from 0.
     package let place: Int
-    /// Its name in the management API, such as rabbit@mq-1. Without that API: "HOST:PORT".
+    /// The node's name in the management API, such as rabbit@mq-1, or "HOST:PORT" if that API is not available.
     package let name: String
     /// Its AMQP address.
     package let uri: AMQPURI
@@ -41,14 +41,14 @@ package protocol NodeControl: Sendable {
     /// Whether a crash also loses what the operating system has not written to the disk.
     var cutsPower: Bool { get }
 
-    /// Ends a node without a shutdown.
+    /// Kills a node without a graceful shutdown.
     func crash(_ node: DrillNode) async throws
 
     /// Starts a crashed node. It need not accept clients yet when this returns.
     func restart(_ node: DrillNode) async throws
 }
 
-/// Cuts the power of the nodes of Warren's own cluster.
+/// Crashes the nodes of Warren's own cluster by simulating a power failure.
 package struct PowerSwitch: NodeControl {
     private let cluster: any FaultInjecting
 

@@ -4,26 +4,27 @@ internal import WarrenAMQPClient
 /// Publishers and consumers that behave like a careful application while nodes crash. A publisher resends unconfirmed
 /// messages, a consumer acknowledges only after its work, and both connect to the next node when theirs fails.
 final class Traffic: Sendable {
-    /// What became of each message.
+    /// Records which messages were confirmed and how often each was processed.
     struct Ledger {
-        /// For each number: whether a publisher has seen its confirm, and how often a consumer has processed it.
+        /// Indexed by message number: whether the message was confirmed, and how often a consumer has processed it.
         private(set) var messages: [(isConfirmed: Bool, deliveries: UInt8)] = []
         private(set) var confirmed = 0
-        /// Publishes of a message that was published before.
+        /// How many times an unconfirmed message was published again.
         fileprivate(set) var resent = 0
-        /// Messages that were processed at least once, and more than once.
+        /// The number of messages that were processed at least once.
         private(set) var delivered = 0
+        /// The number of messages that were processed more than once.
         private(set) var duplicated = 0
         /// The longest time between two confirms.
         var longestPause = Duration.zero
         private var confirmedAt: ContinuousClock.Instant?
-        /// Messages whose publish has failed, or whose confirm is unknown.
+        /// The messages that must be published again, because their publisher disconnected before it saw a confirm.
         fileprivate var unconfirmed: [Int] = []
         fileprivate var isPublishing = true
         fileprivate var wantedCrashes: Set<Role> = []
 
         var sent: Int { messages.count }
-        /// Confirmed messages that were never processed.
+        /// The number of confirmed messages that were never processed.
         var missing: Int { messages.count { $0.isConfirmed && $0.deliveries == 0 } }
 
         mutating func newNumbers(_ count: Int) -> Range<Int> {
@@ -47,7 +48,7 @@ final class Traffic: Sendable {
 
     enum Role { case publisher, consumer }
 
-    /// Each publisher sends one batch per interval, which is at most 2,000 messages a second.
+    /// Each publisher sends one batch per interval, so at most 2,000 new messages a second.
     private static let batchInterval = Duration.milliseconds(5)
     private static let batchSize = 10
     /// A publisher sends no new messages while this many are unconfirmed.
@@ -61,7 +62,7 @@ final class Traffic: Sendable {
     private let queue: String
     private let state = Mutex(Ledger())
 
-    /// Traffic for a queue, directly or through an exchange.
+    /// Creates traffic for a queue. Messages are published through `exchange`, or else through the default exchange.
     init(_ bench: DrillRun, queue: String, exchange: String = "") {
         self.bench = bench
         self.queue = queue
@@ -70,8 +71,8 @@ final class Traffic: Sendable {
 
     var ledger: Ledger { state.withLock { $0 } }
 
-    /// Runs one client for each of the given nodes while `meanwhile` causes crashes. Then it waits until every message
-    /// is confirmed, and drains the queue.
+    /// Runs one client on each of the given nodes until `meanwhile`, which causes the crashes, returns. Then waits
+    /// until every message is confirmed, and drains the queue.
     func run(publishers: [DrillNode], consumers: [DrillNode] = [], meanwhile: () async throws -> Void) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             for node in publishers { group.addTask { await self.keepConnected(from: node, self.publish) } }
@@ -107,17 +108,17 @@ final class Traffic: Sendable {
 
     private func mustCrash(_ role: Role) -> Bool { state.withLock { $0.wantedCrashes.remove(role) != nil } }
 
-    /// Waits while the consumers make progress. A crashed client's deliveries are requeued a moment later, so draining
-    /// the queue at once could miss them.
+    /// Waits until the consumers have processed every message or stop making progress. The broker requeues a crashed
+    /// consumer's deliveries with a delay, so draining the queue at once could miss them.
     private func waitWhileDelivering() async throws {
-        var before = -1
-        var since = ContinuousClock.now
-        while .now - since < DrillRun.patience / 2 {
+        var lastDelivered = -1
+        var lastProgress = ContinuousClock.now
+        while .now - lastProgress < DrillRun.patience / 2 {
             let (delivered, sent) = state.withLock { ($0.delivered, $0.sent) }
             if delivered == sent { return }
-            if delivered != before {
-                before = delivered
-                since = .now
+            if delivered != lastDelivered {
+                lastDelivered = delivered
+                lastProgress = .now
             }
             try await Task.sleep(for: .milliseconds(20))
         }
@@ -138,30 +139,32 @@ final class Traffic: Sendable {
     }
 
     private func publish(at node: DrillNode) async throws {
-        var open: Set<Int> = []
-        defer { state.withLock { $0.unconfirmed += open.sorted() } }
+        var inFlight: Set<Int> = []
+        // Leave the unconfirmed messages for the next connection to resend.
+        defer { state.withLock { $0.unconfirmed += inFlight.sorted() } }
         try await bench.briefly(at: node) { client in
             try await client.selectConfirms()
             var answeredAt = ContinuousClock.now
             while true {
                 let numbers = state.withLock { ledger in
                     ledger.resent += ledger.unconfirmed.count
-                    let wantsNew = ledger.isPublishing && open.count < Self.maxUnconfirmed
+                    let wantsNew = ledger.isPublishing && inFlight.count < Self.maxUnconfirmed
                     return exchange(&ledger.unconfirmed, with: []) + ledger.newNumbers(wantsNew ? Self.batchSize : 0)
                 }
-                if open.isEmpty { answeredAt = .now }
-                open.formUnion(numbers)
+                if inFlight.isEmpty { answeredAt = .now }
+                inFlight.formUnion(numbers)
                 client.publish(numbers, to: route)
                 try await Task.sleep(for: Self.batchInterval)
                 if !numbers.isEmpty, mustCrash(.publisher) { return await client.crash() }
                 let answers = client.takeAnswers()
                 for answer in answers where answer.kind == .confirmed {
-                    open.remove(answer.number)
+                    inFlight.remove(answer.number)
                     answeredAt = answer.at
                     state.withLock { $0.confirm(answer.number, at: answer.at) }
                 }
                 if let end = client.end { throw end }
-                // After the loss of a node, some channels of RabbitMQ 3.10 refuse every message; a new one accepts them.
+                // Reconnect after a timeout, and also after a nack or a return: once a node is lost, some channels of
+                // RabbitMQ 3.10 refuse every message, while a new channel works.
                 guard answers.confirmed == answers.count, .now - answeredAt < Self.confirmTimeout else {
                     throw DrillError.late("a confirm", Self.confirmTimeout)
                 }
@@ -174,7 +177,7 @@ final class Traffic: Sendable {
             try await client.consume(queue, prefetch: Self.prefetch, acks: .byHand)
             while true {
                 let deliveries = try await client.takeDeliveries(waitingFor: "a delivery")
-                // A consumer that dies has done a part of its work, and has acknowledged none of it.
+                // Simulate a crash during the work: process half of the deliveries and acknowledge none.
                 let isDying = mustCrash(.consumer)
                 let done = isDying ? deliveries.prefix(deliveries.count / 2) : deliveries[...]
                 state.withLock { ledger in for delivery in done { ledger.process(delivery.number) } }

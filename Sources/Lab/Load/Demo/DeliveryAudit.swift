@@ -1,9 +1,9 @@
-/// Checks the messages of one queue: which were published, which were confirmed, and which were delivered.
+/// Detects lost and duplicated messages in one queue by tracking publishes, confirms and deliveries.
 ///
-/// A confirmed message is lost if it was not delivered in time. The limit is ``patience`` if a later message of the
-/// same publisher was delivered. Otherwise it is ``drainPatience`` after the last delivery, if later messages were
-/// confirmed. Only time with a consumer attached counts. A lost message that is delivered after all is no longer lost.
-/// An unconfirmed message may be delivered or not.
+/// A confirmed message counts as lost if it is not delivered in time. If a later message from the same publisher was
+/// delivered, the time limit is ``patience``. If later messages were only confirmed, the limit is ``drainPatience``,
+/// measured from the last delivery. Only time with a consumer attached counts. A message that arrives after it was
+/// counted as lost is removed from that count. It is not an error whether or not an unconfirmed message arrives.
 ///
 /// ```swift
 /// var audit = DeliveryAudit(publishers: 1)
@@ -16,7 +16,8 @@
 /// Times are milliseconds on one clock. Memory is bounded: for each publisher only the last
 /// ``DeliveryLedger/maxEntries`` messages are checked.
 struct DeliveryAudit: Sendable {
-    /// Time with a consumer attached after which a missing message is lost, if a later one was delivered; milliseconds.
+    /// How many milliseconds a confirmed message may be missing after a later message was delivered, before it counts
+    /// as lost. Only time with a consumer attached counts.
     static let patience: UInt64 = 5_000
     /// Like ``patience``, but for the case that no later message was delivered.
     static let drainPatience: UInt64 = 30_000
@@ -54,36 +55,36 @@ struct DeliveryAudit: Sendable {
     /// What has been counted so far.
     var counts: Counts { ledgers.reduce(Counts()) { $0 + $1.counts } }
 
-    /// Confirmed messages that are neither delivered nor lost.
+    /// The number of confirmed messages that are neither delivered nor counted as lost yet.
     var awaited: Int { ledgers.reduce(0) { $0 + $1.awaited } }
 
     // MARK: Publishers
 
-    /// Numbers the next message of a publisher; the first is 1.
+    /// Records a publish and returns the message's number. Each publisher's numbers start at 1.
     mutating func published(by publisher: Int) -> UInt64 { ledgers[publisher].publish() }
 
-    /// The broker has confirmed, or refused, a message.
+    /// Records that the broker has confirmed or refused a message.
     mutating func settled(_ number: UInt64, by publisher: Int, isConfirmed: Bool, at now: UInt64) {
         ledgers[publisher].settle(number, isConfirmed ? .confirmed : .refused, at: attachedTime(by: now))
     }
 
-    /// The broker has confirmed, or refused, all messages up to `number` that were still open.
+    /// Records that the broker has confirmed or refused all unanswered messages up to and including `number`.
     mutating func settled(through number: UInt64, by publisher: Int, isConfirmed: Bool, at now: UInt64) {
         ledgers[publisher].settle(through: number, isConfirmed ? .confirmed : .refused, at: attachedTime(by: now))
     }
 
-    /// A publisher's connection has ended: the outcome of its open publishes is unknown.
+    /// Records that a publisher's connection has ended, so the outcome of its unconfirmed publishes is unknown.
     mutating func disconnected(_ publisher: Int) { ledgers[publisher].settle(through: .max, .unknown, at: 0) }
 
     // MARK: Consumers
 
-    /// A consumer was attached.
+    /// Records that a consumer has started. Messages can become overdue only while a consumer is attached.
     mutating func attached(at now: UInt64) {
         if consumerCount == 0 { attachedSince = now }
         consumerCount += 1
     }
 
-    /// A consumer was detached.
+    /// Records that a consumer has stopped.
     mutating func detached(at now: UInt64) {
         guard consumerCount > 0 else { return }
         if consumerCount == 1 { earlierAttachedTime = attachedTime(by: now) }
@@ -118,7 +119,7 @@ struct DeliveryAudit: Sendable {
         for index in ledgers.indices { ledgers[index].countLosses(at: .max, afterGap: 0, afterSilence: 0) }
     }
 
-    /// Total time with a consumer attached, milliseconds.
+    /// The total time with a consumer attached up to `now`, in milliseconds.
     private func attachedTime(by now: UInt64) -> UInt64 {
         consumerCount > 0 ? earlierAttachedTime + now - min(now, attachedSince) : earlierAttachedTime
     }

@@ -14,13 +14,13 @@ final class DeliveryAudits: Sendable {
         marks = Dictionary(uniqueKeysWithValues: flows.enumerated().map { ($1.queue, first &+ UInt32($0)) })
     }
 
-    /// Identifies the messages that this run publishes to a queue. Messages of another run are ignored, and so are those
-    /// that the user moves there from another queue.
+    /// Returns the tag that this run of the demo puts into each message for `queue`. The tag lets consumers ignore
+    /// messages from another run, and messages that the user has moved in from another queue.
     func mark(of queue: String) -> UInt32 { marks[queue] ?? 0 }
 
     private static let clock = Mutex(DemoClock())
 
-    /// The time in milliseconds, see ``DemoClock``.
+    /// The time in milliseconds, without the periods in which the process was suspended. See ``DemoClock``.
     static var now: UInt64 {
         clock.withLock { $0.advance(to: NIODeadline.now().uptimeNanoseconds / 1_000_000) }
     }
@@ -57,20 +57,20 @@ final class DeliveryAudits: Sendable {
 
     func counts(of queue: String) -> DeliveryAudit.Counts? { audits.withLock { $0[queue]?.counts } }
 
-    /// Confirmed messages that are neither delivered nor lost.
+    /// The number of confirmed messages that are neither delivered nor counted as lost yet.
     var awaited: Int { audits.withLock { audits in audits.values.reduce(0) { $0 + $1.awaited } } }  // order-free: a sum
 }
 
-/// Counts the time in which the process runs. While the user has suspended it (ctrl-z), nothing can be delivered, and
-/// the audits would count every message as lost.
+/// A clock that advances only while the process runs. Nothing can be delivered while the user has suspended the process
+/// (ctrl-z), so with a real clock the audits would count the waiting messages as lost.
 struct DemoClock {
-    /// A longer time between two calls counts as only this many milliseconds. A running demo reads the clock far more
-    /// often.
+    /// The most that one call advances the clock, in milliseconds. A running demo reads the clock far more often, so a
+    /// longer gap means that the process was suspended.
     private static let maxStep: UInt64 = 1_000
     private var last: UInt64 = 0
     private var passed: UInt64 = 0
 
-    /// Takes the time of the monotonic clock and returns the time that counts, both in milliseconds.
+    /// Advances this clock to the monotonic time `now`, and returns the total running time. Both are in milliseconds.
     mutating func advance(to now: UInt64) -> UInt64 {
         passed += min(now - min(now, last), Self.maxStep)
         last = max(now, last)

@@ -1,10 +1,12 @@
 internal import NIOCore
 
-/// Tracks the messages of one publisher to one queue, starting at the oldest unfinished one. See ``DeliveryAudit``.
+/// Tracks the messages from one publisher to one queue, starting at the oldest message that still awaits its confirm or
+/// its delivery. See ``DeliveryAudit``.
 struct DeliveryLedger: Sendable {
     /// Maximum number of messages in `entries`; older ones are not checked.
     var maxEntries = 65_536
-    /// Maximum number of undelivered messages that are remembered after they left `entries`: they may still arrive.
+    /// The most messages in `strays`, which remembers undelivered messages after they leave `entries`, because they may
+    /// still arrive.
     var maxStrays = 65_536
 
     /// The broker's answer to a publish.
@@ -19,7 +21,7 @@ struct DeliveryLedger: Sendable {
 
     private(set) var counts = DeliveryAudit.Counts()
     private var entries = CircularBuffer<Entry>()
-    /// The number of the first entry.
+    /// The message number of the first element of `entries`.
     private var first: UInt64 = 1
     /// The broker has answered all publishes before this number.
     private var firstOpen: UInt64 = 1
@@ -27,20 +29,20 @@ struct DeliveryLedger: Sendable {
     private var latestConfirmed: UInt64 = 0
     /// Total time with a consumer attached when the last message was delivered, milliseconds.
     private var lastDeliveryTime: UInt64 = 0
-    /// Total time with a consumer attached when a message after the first entry was delivered, while the first is
-    /// missing.
+    /// When the first entry was overtaken, that is, when a later message was delivered while the first was still
+    /// missing. Measured in total time with a consumer attached; nil if there is no such gap.
     private var gapSince: UInt64?
-    /// Messages before the first entry that left `entries` undelivered, ascending: whether each was delivered later,
-    /// and whether it counts as lost.
+    /// The messages that were removed from `entries` without having been delivered, in ascending order. Each records
+    /// whether it was delivered later, and whether it counts as lost.
     private var strays = CircularBuffer<(number: UInt64, isDelivered: Bool, isLost: Bool)>()
-    /// Messages up to this number are forgotten.
+    /// Messages up to this number are no longer tracked, so their deliveries cannot be checked for duplicates.
     private var forgotten: UInt64 = 0
-    /// Undelivered messages before this number are not expected any more.
+    /// Messages before this number are no longer expected to arrive, because the queue was purged or deleted.
     private var excused: UInt64 = 0
 
     private var next: UInt64 { first + UInt64(entries.count) }
 
-    /// Confirmed messages that are neither delivered nor lost.
+    /// The number of confirmed messages that are neither delivered nor counted as lost yet.
     private(set) var awaited = 0
 
     mutating func publish() -> UInt64 {
@@ -89,8 +91,9 @@ struct DeliveryLedger: Sendable {
     mutating func receive(_ number: UInt64, isRedelivered: Bool, at attachedTime: UInt64) {
         guard number < next, number > 0 else { return }
         lastDeliveryTime = max(lastDeliveryTime, attachedTime)
-        let before = first
-        defer { if first != before || gapSince == nil { gapSince = latestDelivered > first ? attachedTime : nil } }
+        let firstBefore = first
+        // Afterwards, restart the gap timer if the first entry has changed or the timer is not running.
+        defer { if first != firstBefore || gapSince == nil { gapSince = latestDelivered > first ? attachedTime : nil } }
         guard number >= first else { return receiveLate(number, isRedelivered: isRedelivered) }
         latestDelivered = max(latestDelivered, number)
         let index = Int(number - first)
@@ -104,7 +107,7 @@ struct DeliveryLedger: Sendable {
     }
 
     private mutating func receiveLate(_ number: UInt64, isRedelivered: Bool) {
-        // Binary search: when a queue is available again after a while, very many messages arrive late.
+        // Use a binary search, because very many messages can arrive late when a queue recovers from an outage.
         var low = 0
         var high = strays.count
         while low < high {
@@ -120,7 +123,7 @@ struct DeliveryLedger: Sendable {
         }
     }
 
-    /// Removes finished messages from the front.
+    /// Removes the leading entries that need no more tracking: those that are settled and await no delivery.
     private mutating func advance() {
         while let entry = entries.first, entry.outcome != .none, entry.isDelivered || entry.outcome != .confirmed {
             retireFirst(isLost: false)
@@ -140,10 +143,11 @@ struct DeliveryLedger: Sendable {
     /// `afterSilence`.
     mutating func countLosses(at attachedTime: UInt64, afterGap: UInt64, afterSilence: UInt64) {
         while let entry = entries.first, entry.outcome == .confirmed, !entry.isDelivered {
-            // While messages are delivered in order they are only late, however long the queue is.
+            // A message that has not been overtaken is only late as long as deliveries continue, however long the queue
+            // is.
             func waited(_ since: UInt64) -> UInt64 { attachedTime - min(attachedTime, max(since, entry.since)) }
             let isOverdueAfterGap = waited(gapSince ?? 0) >= afterGap && latestDelivered > first
-            // With a limit of 0 the audit is ending, so no later confirm is needed.
+            // Silence counts only if a later message was confirmed, or if the audit is ending (a limit of 0).
             let silenceCounts = latestConfirmed > first || afterSilence == 0
             let isOverdueAfterSilence = waited(lastDeliveryTime) >= afterSilence && silenceCounts
             guard isOverdueAfterGap || isOverdueAfterSilence else { return }

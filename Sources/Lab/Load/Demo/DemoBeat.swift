@@ -1,13 +1,13 @@
 internal import Synchronization
 
-/// How often the demo's publishers send what is due. Each beat wakes all nodes and makes each of them sync its journal,
-/// so the beat decides what the demo costs.
+/// The beat: the interval at which the demo's publishers send their due messages. Each beat wakes all nodes and makes
+/// them sync their journals, so this interval determines the demo's CPU and disk load.
 final class DemoBeat: Sendable {
     static let calm: Duration = .milliseconds(200)
-    /// Short enough that every 10 ms bucket of the timeline has confirms.
+    /// The interval while the timeline is shown: short enough that each of its 10 ms buckets contains confirms.
     private static let quick: Duration = .milliseconds(10)
-    /// How long the quick beat continues after the timeline is hidden, so that it outlasts the dialog that confirms a
-    /// fault.
+    /// How long the quick beat continues after the timeline is hidden, so that it is still quick when the user has
+    /// confirmed the dialog that injects a fault.
     private static let quickLinger: Duration = .seconds(20)
 
     private let state = Mutex((isWatched: false, quickUntil: ContinuousClock.now))
@@ -18,7 +18,8 @@ final class DemoBeat: Sendable {
         return (isQuick ? Self.quick : Self.calm) * slowdown
     }
 
-    /// How many times longer than usual a beat is. A beat always has the same number of messages.
+    /// The factor by which the interval is stretched on an overloaded machine. The number of messages per beat stays
+    /// the same, so the rate drops by this factor.
     var slowdown: Int { throttle.withLock { $0.slowdown } }
 
     func record(_ delay: DemoThrottle.Delay, _ duration: Duration) { throttle.withLock { $0.record(delay, duration) } }

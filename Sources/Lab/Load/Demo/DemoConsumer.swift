@@ -3,8 +3,9 @@ internal import Synchronization
 internal import WarrenAMQP
 internal import WarrenAMQPClient
 
-/// One consumer of a flow: records its deliveries, rejects flawed orders, and acknowledges the others after one or two
-/// beats. If its flow has a ``DemoFlow/Trouble``, it acknowledges slowly or never.
+/// One consumer of a ``DemoFlow``. It records its deliveries, rejects orders that have a ``DemoFlaw``, and acknowledges
+/// the others after one or two intervals of ``DemoBeat/calm``. If its flow has a ``DemoFlow/Trouble``, it acknowledges
+/// slowly or never.
 struct DemoConsumer: Sendable {
     let flow: DemoFlow
     let ledger: DeliveryAudits
@@ -50,8 +51,8 @@ struct DemoConsumer: Sendable {
         do {
             try await ending.wait()
         } catch {
-            // Only the user frees the stuck consumer. A crash of its node does not, so the steps of the tour work in
-            // any order.
+            // The stuck consumer is repaired only when the user closes its connection. A crash of its node leaves it
+            // stuck, so that the steps of the demo's tour work in any order.
             if case .stuck? = flow.trouble, case ClientError.refused(Self.connectionForced, _) = error {
                 repairs.repair(flow)
             }
@@ -63,7 +64,7 @@ struct DemoConsumer: Sendable {
 
     /// Closes the channel of a consumer that ended, so that the broker requeues the unacknowledged deliveries.
     private func close(_ channel: ClientChannel, _ unacked: NIOLoopBoundBox<UnackedDeliveries>) async {
-        // After a cancellation the whole connection is closed, so there is no need to wait for the broker.
+        // If the task is cancelled, the whole connection is about to close, so the channel need not be closed.
         guard !Task.isCancelled else { return channel.onLoop { _ in unacked.value.stopAcknowledging() } }
         await withCheckedContinuation { continuation in
             channel.onLoop { channel in
@@ -74,7 +75,7 @@ struct DemoConsumer: Sendable {
         }
     }
 
-    /// What one channel has learned about the queue, kept for the next channel.
+    /// Remembers across reconnects that the queue was deleted, so that the next channel declares it again.
     private final class QueueState: Sendable {
         let isDeleted = Atomic(false)
     }
@@ -88,7 +89,7 @@ struct DemoConsumer: Sendable {
         private let beat: DemoBeat
         private let mark: UInt32
         private var held: [UInt64] = []
-        /// The number of deliveries that were already held at the last tick. They are acknowledged next.
+        /// The number of deliveries that were already held at the last tick. The next tick acknowledges them.
         private var dueCount = 0
         private var pace: DemoPace?
         private var isOver = false
@@ -115,7 +116,7 @@ struct DemoConsumer: Sendable {
             }
         }
 
-        /// Records a delivery, and returns why it cannot be processed.
+        /// Records a delivery. Returns the flaw for which the order must be rejected, or nil to acknowledge it.
         private func receive(_ delivery: ClientChannel.Delivery) -> DemoFlaw? {
             guard let message = DemoMessage(delivery.body), message.mark == mark else { return nil }
             // A dead letter that the user has sent back is not a duplicate.
@@ -150,7 +151,7 @@ struct DemoConsumer: Sendable {
 }
 
 extension ClientMessage {
-    /// The header `x-death` alone is longer than this, so a shorter content header needs no search.
+    /// An `x-death` header alone takes more bytes than this, so a shorter content header cannot contain one.
     private static let minDeathBytes = 80
 
     fileprivate var wasDeadLettered: Bool { header.count > Self.minDeathBytes && header.contains("x-death".utf8) }

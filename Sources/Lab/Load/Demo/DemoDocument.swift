@@ -5,12 +5,12 @@ enum DemoDocument: Sendable {
     case order(currency: String)
     case invoice, mail, payment, booking, login
 
-    /// A publisher cycles through this many bodies, so that publishing only writes an id.
+    /// A publisher cycles through this many prebuilt bodies, so that each publish only has to fill in the id.
     private static let variantCount = 31
     private static let customers = ["Ada", "Bruno", "Chen", "Dara", "Emeka", "Freya", "Goran"]
     private static let goods = [("teapot", 2450), ("mug", 890), ("green tea", 620), ("kettle", 3900), ("honey", 540)]
 
-    /// The bodies that a publisher cycles through. Each begins with room for a ``DemoMessage``.
+    /// The bodies that a publisher cycles through. Each begins with a placeholder for the id, see ``DemoMessage``.
     func bodies(with flaw: DemoFlaw? = nil) -> [[UInt8]] {
         (0..<Self.variantCount).map { Array((DemoMessage.blank + "," + members($0, flaw) + "}").utf8) }
     }
@@ -38,16 +38,17 @@ enum DemoDocument: Sendable {
     }
 }
 
-/// Why the warehouse cannot process an order. It succeeds when the user sends the dead letter back.
+/// Why the demo's warehouse consumer cannot process an order. The order is dead-lettered, and is processed successfully
+/// if the user moves it back to its queue.
 enum DemoFlaw: String, CaseIterable, Sendable {
     /// The consumer rejects the order.
     case unpaid = "card declined"
     /// The consumer requeues the order until the queue's delivery limit is reached.
     case outOfStock = "out of stock"
 
-    /// The queue's `x-delivery-limit`. A valid order that is redelivered after a few crashes stays below it.
+    /// The queue's `x-delivery-limit`: high enough that a few crashes do not dead-letter a valid order.
     static let deliveryLimit: Int32 = 5
-    /// Only a publisher's first orders have flaws, so the dead letters do not pile up.
+    /// The highest order number that can have a flaw. Later orders are all valid, so that dead letters do not pile up.
     static let lastFlawed: UInt64 = 600
 
     /// The flaw of a publisher's order with this number; nil for a valid order.

@@ -2,12 +2,12 @@ internal import Foundation
 
 /// One stream of messages in the demo's shop: its queue, the services that publish and consume, and its rate.
 struct DemoFlow: Sendable {
-    /// How its publishers learn that the broker has stored a message.
+    /// How the flow's publishers learn that the broker has stored a message.
     enum Safety: Sendable { case confirms, transactions }
 
     enum Kind: Sendable { case classic, quorum }
 
-    /// What is wrong with its consumer until the user repairs it.
+    /// A deliberate fault of the flow's consumer, which lasts until the user repairs it.
     enum Trouble: Hashable, Sendable {
         /// The consumer acknowledges this many deliveries a second, until the queue is purged.
         case slow(perSecond: Double)
@@ -27,7 +27,7 @@ struct DemoFlow: Sendable {
     /// Exchange and routing key of its publishes; by default the default exchange and the queue's name.
     var exchange = ""
     var key: String?
-    /// Where its dead letters go. Only such a flow has orders with a ``DemoFlaw``.
+    /// The queue's dead-letter exchange. Only flows that have one publish orders with a ``DemoFlaw``.
     var deadLetterExchange: String?
     var perSecond = 0.0
     var document = DemoDocument.order(currency: "EUR")
@@ -35,21 +35,23 @@ struct DemoFlow: Sendable {
     var publishers: [DemoService] = []
     var consumers: [DemoService] = []
     var consumerTag = ""
-    /// The prefetch of each consumer, or 0 for no limit. With less than the default, a busy machine could not keep up.
+    /// The prefetch of each consumer, or 0 for no limit. With a lower default, consumers would fall behind on a busy
+    /// machine.
     var prefetch: UInt16 = 300
     var trouble: Trouble?
-    /// A trouble that comes and goes by itself. It lasts one minute in every ten, and first appears in the given minute
-    /// of the demo.
+    /// A consumer fault that comes and goes without the user. It lasts one minute in every ten, and first appears in
+    /// the given minute of the demo.
     var episode: (minute: Int, trouble: Trouble)?
     var rhythm = DemoRhythm.steady
 
-    /// Whether every confirmed message must be delivered. This requires a consumer that never has a trouble.
+    /// Whether the flow is checked for lost messages. This requires a consumer that is never slow or stuck.
     var isAudited: Bool { !consumers.isEmpty && trouble == nil && episode == nil }
 
-    /// The flows of the shop. The two queues whose consumers are in trouble are full within a minute. The other limits
-    /// leave room for the seconds that a consumer needs to leave a silent node.
+    /// The flows of the shop. The two queues with a slow or stuck consumer fill up within a minute. The other queues'
+    /// limits are high enough to hold the backlog that builds up while a consumer fails over from an unresponsive node.
     ///
-    /// The consumer of a classic queue prefers the queue's node: only that node lists a consumer with its client's name.
+    /// The consumer of a classic queue prefers the queue's home node, because only there is a consumer listed with its
+    /// connection's name.
     static let all = [
         DemoFlow(
             queue: "orders.eu", kind: .quorum, home: 1, maxLength: 20_000, exchange: "orders", key: "order.eu.new",

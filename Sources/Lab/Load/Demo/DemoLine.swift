@@ -2,8 +2,8 @@ internal import NIOCore
 internal import WarrenAMQP
 internal import WarrenAMQPClient
 
-/// A client's connection to a cluster that survives the loss of nodes. It prefers one node and uses another if that
-/// node fails. The connection and its channel are reopened until the task is cancelled.
+/// A client's connection to the cluster, with failover: it prefers one node, and tries the next if that node fails. The
+/// connection and its channel are reopened until the task is cancelled.
 struct DemoLine: Sendable {
     /// The addresses of the nodes.
     let uris: [AMQPURI]
@@ -12,8 +12,8 @@ struct DemoLine: Sendable {
 
     /// The pauses between attempts. They start short, because most outages are short.
     private static let pauses: [Duration] = [20, 20, 40, 80, 160, 250].map { .milliseconds($0) }
-    /// A broker that misses two heartbeats is considered dead. With a shorter interval, a busy machine would look like
-    /// a broken one.
+    /// The heartbeat interval. A broker that misses two heartbeats is considered dead, so with a shorter interval a
+    /// busy machine would look like a failed node.
     private static let heartbeatSeconds: UInt16 = 3
 
     /// Uses a channel until it ends. The event loop is the channel's own.
@@ -21,7 +21,8 @@ struct DemoLine: Sendable {
     /// Like ``Work``, but returns true if no further channel is needed.
     private typealias ChannelUse = @Sendable (ClientChannel, any EventLoop, Ending) async throws -> Bool
 
-    /// How the use of a connection ended.
+    /// How a connection ended: `done` if no further channel is needed, `useful` if a channel lasted for `usefulSpan`,
+    /// and otherwise `useless`.
     private enum Outcome { case done, useful, useless }
 
     /// Opens channels and uses them until the task is cancelled. `use` receives each channel, its event loop, and an
@@ -72,8 +73,8 @@ struct DemoLine: Sendable {
             do {
                 if try await use(channel, connection.eventLoop, Ending(of: channel)) { return .done }
             } catch {
-                // Perhaps only this channel has ended, because its queue or the queue's node is gone: open another one.
-                // If the connection has ended, that fails and ends the loop.
+                // The error may affect only this channel, for example if its queue is gone, so open another channel. If
+                // the whole connection has ended, opening the channel fails and ends the loop.
             }
             if ContinuousClock.now - begin > Self.usefulSpan {
                 attempt = 0
@@ -85,7 +86,7 @@ struct DemoLine: Sendable {
         return outcome
     }
 
-    /// A channel that lasted this long was useful: the next attempt begins again with the preferred node.
+    /// A channel that lasts this long counts as working, so the next reconnect starts with the preferred node again.
     private static let usefulSpan = Duration.seconds(1)
 
     private static func pause(_ attempt: Int) async {
@@ -98,7 +99,8 @@ struct DemoLine: Sendable {
         private let ends: AsyncStream<ClientError?>
         private let continuation: AsyncStream<ClientError?>.Continuation
 
-        /// If the channel has already ended, `onEnd` is not called. The next method on the channel fails instead.
+        /// Starts watching a channel. If the channel has already ended, `onEnd` is never called, but the caller notices
+        /// because its next method on the channel fails.
         fileprivate init(of channel: ClientChannel) {
             let (ends, continuation) = AsyncStream.makeStream(of: ClientError?.self)
             self.ends = ends

@@ -1,16 +1,16 @@
 /// The id with which the JSON of a demo message begins: `{"id":"5f3a90c1-01-000000012345"`.
 struct DemoMessage: Hashable {
-    /// Which run of the demo it belongs to, and which queue: see ``DeliveryAudits/mark(of:)``.
+    /// Identifies the run of the demo and the queue that the message belongs to. See ``DeliveryAudits/mark(of:)``.
     var mark: UInt32
     /// The publisher's index in its flow.
     var publisher: Int
-    /// The message's number from this publisher.
+    /// The message's sequence number among the messages of its publisher.
     var number: UInt64
 
     /// The beginning of a body before its id is written.
     static let blank = #"{"id":"00000000-00-000000000000""#
     private static let digitRanges = (mark: 7..<15, publisher: 16..<18, number: 19..<31)
-    /// The bytes before the digits and between them.
+    /// The offsets and values of the bytes before and between the digits, which are the same in every message.
     private static let fixedBytes = blank.utf8.dropLast().enumerated().filter { $0.element != UInt8(ascii: "0") }
 
     /// Writes the id into a body that begins with ``blank``.

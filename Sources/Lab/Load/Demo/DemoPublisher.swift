@@ -6,7 +6,7 @@ internal import WarrenAMQPClient
 /// that are unconfirmed when a connection ends are not sent again.
 struct DemoPublisher: Sendable {
     let flow: DemoFlow
-    /// Its index in the flow.
+    /// The publisher's index in `flow.publishers`.
     let publisher: Int
     /// Factor for the message rate of the flow.
     let rate: Double
@@ -58,11 +58,11 @@ struct DemoPublisher: Sendable {
         private var bodies: [[UInt8]]
         private let flawedBodies: [DemoFlaw: [[UInt8]]]
         private var pace: DemoPace
-        /// The message number before that of the channel's first publish: message number = `base` + delivery tag.
+        /// The offset from this channel's delivery tags to message numbers: message number = `base` + delivery tag.
         private var base: UInt64?
         private var published: UInt64 = 0
         private var settled: UInt64 = 0
-        /// Tags above `settled` that were settled one by one.
+        /// The delivery tags above `settled` that were confirmed or nacked out of order.
         private var settledBeyond: Set<UInt64> = []
         /// The publish whose confirm is being timed. One at a time is enough to notice a slow broker.
         private var timed: (tag: UInt64, sentAt: ContinuousClock.Instant)?
@@ -106,14 +106,15 @@ struct DemoPublisher: Sendable {
             channel.onBeat(of: interval) { session.value.tick($0) }
         }
 
-        /// The time between two ticks. Transactions never use the quick beat, because each commit waits for the disk.
+        /// The time between two ticks. Transactions ignore the short interval that is used while the timeline is shown,
+        /// because each commit waits for the disk.
         private var interval: Duration { flow.safety == .transactions ? DemoBeat.calm * beat.slowdown : beat.interval }
 
         private func publish(_ due: Int, _ channel: ClientChannel) {
             let unconfirmed = published - settled - UInt64(settledBeyond.count)
-            let room = DemoPublisher.window - min(unconfirmed, DemoPublisher.window)
+            let freeSlots = DemoPublisher.window - min(unconfirmed, DemoPublisher.window)
             var last: UInt64?
-            for _ in 0..<min(due, Int(room)) where channel.isWritable {
+            for _ in 0..<min(due, Int(freeSlots)) where channel.isWritable {
                 published += 1
                 let number = ledger.write(flow.queue) { $0.published(by: publisher) } ?? published
                 if base == nil { base = number - 1 }
@@ -188,7 +189,7 @@ struct DemoPace {
     private var seconds = 0.0
     private var last: UInt64?
 
-    /// A delayed publisher catches up on at most this much time, milliseconds.
+    /// The most time that a delayed publisher catches up on, in milliseconds.
     private static let maxCatchUp = 3 * (DemoBeat.calm / .milliseconds(1))
     /// The range of the random factor for the rate.
     private static let jitter = 0.85...1.15
@@ -198,8 +199,8 @@ struct DemoPace {
         self.rhythm = rhythm
     }
 
-    /// Returns how many messages are due at `now`, in milliseconds. The time since the last call is divided by
-    /// `slowdown`.
+    /// Returns how many messages have become due since the last call. `now` is in milliseconds, and the rate is divided
+    /// by `slowdown`.
     mutating func due(at now: UInt64, slowdown: Int) -> Int {
         defer { last = now }
         guard let last else { return 0 }

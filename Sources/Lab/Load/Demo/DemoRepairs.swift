@@ -1,8 +1,9 @@
 internal import Synchronization
 
-/// The queues whose ``DemoFlow/Trouble`` the user has repaired, and the queue that is being converted.
+/// Tracks the user's repairs: which queues no longer have their ``DemoFlow/Trouble``, and which queue is being
+/// converted to a quorum queue.
 final class DemoRepairs: Sendable {
-    /// A flow's episode repeats after this time.
+    /// The time after which a flow's recurring fault, ``DemoFlow/episode``, appears again.
     private static let episodeCycleMinutes = 10
 
     private let began = ContinuousClock.now
@@ -19,7 +20,7 @@ final class DemoRepairs: Sendable {
 
     func repair(_ flow: DemoFlow) { _ = queues.withLock { $0.insert(flow.queue) } }
 
-    /// The trouble that a flow has at a time.
+    /// Returns the fault that a flow's consumer has at `now`, or nil if it works normally.
     func trouble(of flow: DemoFlow, at now: ContinuousClock.Instant = .now) -> DemoFlow.Trouble? {
         let minuteInCycle = Int((now - began) / .seconds(60)) % Self.episodeCycleMinutes
         if let (minute, trouble) = flow.episode, minuteInCycle == minute { return trouble }

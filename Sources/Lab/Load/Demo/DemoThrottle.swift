@@ -1,7 +1,7 @@
 /// Decides how much the demo's traffic slows down on a machine that cannot keep up with it.
 ///
-/// Only delays that last for several periods count. The confirms that have waited for a failed node arrive all at once, so
-/// they slow nothing down, and the Failover panel measures that outage at the usual pace.
+/// Only delays that last for several periods count. Confirms that were held up by a failed node arrive all at once,
+/// within one period. They therefore cause no slowdown, and the Failover panel measures the outage at the usual rate.
 struct DemoThrottle {
     /// A delay that grows when the machine is overloaded.
     enum Delay {
@@ -10,20 +10,24 @@ struct DemoThrottle {
         /// The time to draw the screen.
         case frame
 
-        /// Above this, the broker is a whole beat behind, or a key feels slow.
+        /// The longest acceptable delay. Beyond it, confirms lag by a whole publishing interval, or the console
+        /// responds noticeably late to keys.
         fileprivate var limit: Duration { self == .confirm ? DemoBeat.calm : .milliseconds(100) }
     }
 
-    /// How often ``endPeriod()`` must be called. Even a slow console draws a frame in this time.
+    /// How often ``endPeriod()`` must be called. This is long enough for even a slow console to draw a frame.
     static let period = Duration.seconds(2)
-    /// Even at this factor, publishers send more than once a second, so the diagnosis does not report that they have
-    /// stopped.
+    /// The largest slowdown factor. Publishers then still send more than once a second, so the console's diagnosis does
+    /// not report them as stopped.
     private static let maxSlowdown = 4
-    /// The traffic doubles only if the delays could double too.
+    /// The traffic is doubled again only if the delays are at most this fraction of their limits, so that they have
+    /// room to double too.
     private static let maxLoadToRecover = 0.5
-    /// The loss of a node and its return can make two periods slow.
+    /// How many slow periods in a row cause a slowdown. Two are not enough, because the loss of a node and its return
+    /// can make two periods slow.
     private static let periodsToSlowDown = 3
-    /// Recovery takes longer, so that the rate does not swing back and forth.
+    /// How many quiet periods in a row speed the traffic up again. This is more than `periodsToSlowDown`, so that the
+    /// rate does not oscillate.
     private static let periodsToRecover = 5
 
     /// How many times slower than usual the traffic runs.
@@ -39,7 +43,7 @@ struct DemoThrottle {
 
     /// Halves the traffic if the broker or the screen stays behind, and doubles it once both have time to spare.
     mutating func endPeriod() {
-        // Without a confirm, the broker's delay is not known yet. The period goes on until it is.
+        // Until a confirm has arrived, the broker's delay is unknown, so extend the period.
         guard loads[.confirm] != nil, let load = loads.values.max() else { return }
         loads = [:]
         slowPeriods = load > 1 ? slowPeriods + 1 : 0

@@ -8,13 +8,14 @@ struct DemoTopology: Sendable {
     let uris: [AMQPURI]
     let group: any EventLoopGroup
 
-    /// Declares everything, each queue on its home node. Tries again until it succeeds or the task is cancelled, but
-    /// not if an object exists with other settings. Returns the broker's error text for each such object.
+    /// Declares everything, each queue on its home node, and retries until that succeeds or the task is cancelled. An
+    /// object that already exists with different settings is not retried. Returns the broker's error text for each such
+    /// object.
     @discardableResult
     func declareAll() async -> [String] {
         var conflicts: [String] = []
         for flow in DemoFlow.all {
-            // The user may have converted the queue in an earlier run.
+            // A quorum queue is no conflict, because the user may have converted the queue in an earlier run.
             var converted = flow
             converted.kind = .quorum
             if let text = await conflict(declaring: flow), await conflict(declaring: converted) != nil {

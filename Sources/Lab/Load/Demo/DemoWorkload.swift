@@ -31,8 +31,9 @@ package struct DemoWorkload: Sendable {
         self.rate = rate
     }
 
-    /// The policies for its queues, which the caller must set before ``run()``. They mirror three classic queues, so that a
-    /// crash of the first or the second node shows an election, a promotion and an unavailable queue side by side.
+    /// The policies for the demo's queues, which the caller must set before ``run()``. They mirror three classic
+    /// queues, so that crashing the first or second node shows a leader election, a mirror promotion and an unavailable
+    /// queue at the same time.
     package static let policies = [
         PolicyInfo(
             vhost: "/", name: "ha-payments", pattern: "^payments$", appliesTo: "queues",
@@ -49,8 +50,8 @@ package struct DemoWorkload: Sendable {
             confirmed: counts.confirmed, lost: counts.lost, duplicated: counts.duplicated)
     }
 
-    /// Reports that the user has purged a queue. Its messages do not count as lost, and its slow consumer keeps up from
-    /// now on.
+    /// Reports that the user has purged a queue. The purged messages do not count as lost. If the queue's consumer is
+    /// slow, it works at full speed from now on.
     package func purged(_ queue: String) {
         _ = ledger.write(queue) { $0.queueEmptied() }
         if let flow = DemoFlow.all.first(where: { $0.queue == queue }), case .slow? = flow.trouble {
@@ -66,8 +67,8 @@ package struct DemoWorkload: Sendable {
         repairs.converting(isRunning ? flow.queue : nil)
     }
 
-    /// While the timeline of the confirms is on the screen, the publishers send every 10 ms instead of every 200 ms. Their
-    /// rate stays the same.
+    /// Reports whether the timeline of confirms is on the screen. While it is, the publishers send smaller batches
+    /// every 10 ms instead of every 200 ms, at the same overall rate.
     package func timeline(isShown: Bool) { beat.set(isWatched: isShown) }
 
     /// Reports how long the console took to draw a frame. The traffic slows down while frames or confirms are slow.
@@ -76,8 +77,8 @@ package struct DemoWorkload: Sendable {
     /// Time between two checks for missing messages.
     private static let checkInterval = Duration.milliseconds(250)
 
-    /// Declares the shop on a broker that may have older objects. Returns the broker's error text for the first object
-    /// that exists with other settings; nil if the shop can run.
+    /// Declares the demo's exchanges and queues on a broker that may already have some of them. Returns the broker's
+    /// error text for the first one that exists with different settings, or nil if the demo can run.
     package func conflict() async -> String? {
         await DemoTopology(uris: uris, group: MultiThreadedEventLoopGroup.singleton).declareAll().first
     }
@@ -116,7 +117,7 @@ package struct DemoWorkload: Sendable {
                 for service in flow.consumers {
                     let consumer = DemoConsumer(
                         flow: flow, ledger: ledger, repairs: repairs, topology: topology, beat: beat)
-                    // Consumers stop after the publishers, so that a full queue gets some room.
+                    // For a conversion, consumers stop later than publishers, so that a full queue drains a little.
                     tasks.addTask {
                         await serve(flow, stoppingAfter: .seconds(1)) {
                             await line(service, topology.group).keep(consumer.run)
@@ -148,7 +149,8 @@ package struct DemoWorkload: Sendable {
         }
     }
 
-    /// Runs a client of a flow, except while its queue is being converted.
+    /// Runs `client`, but stops it `delay` after a conversion of the flow's queue begins, and restarts it when the
+    /// conversion ends.
     private func serve(_ flow: DemoFlow, stoppingAfter delay: Duration, _ client: @escaping @Sendable () async -> Void)
         async
     {
@@ -197,7 +199,7 @@ package struct DemoWorkload: Sendable {
 
     private func drain(for span: Duration) async {
         let end = ContinuousClock.now + span
-        // A message that counts as lost may only be late.
+        // Also wait for messages that were counted as lost, because they may only be late.
         while ledger.awaited + ledger.counts.lost > 0, ContinuousClock.now < end, !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(20))
         }

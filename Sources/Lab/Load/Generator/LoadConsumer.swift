@@ -57,7 +57,7 @@ private final class ConsumerTotals: Sendable {
 private final class ConsumerSession {
     /// The shortest wait before the rate limit is checked again.
     private static let minWaitNanoseconds: UInt64 = 500_000
-    /// A delayed consumer catches up on at most this much time, because its rate is an upper limit.
+    /// The most time that a delayed consumer catches up on. It is short, because the consume rate is an upper limit.
     private static let maxCatchUpNanoseconds: UInt64 = 10_000_000
 
     private let plan: LoadPlan
@@ -72,7 +72,7 @@ private final class ConsumerSession {
     private var isScheduled = false
     /// The time of the current socket read in nanoseconds, or 0 between reads.
     private var readTime: UInt64 = 0
-    /// Deliveries counted but not yet added to the total.
+    /// The number of deliveries in the current socket read, which are not yet added to `totals.consumed`.
     private var uncounted: UInt64 = 0
     private(set) var latency = LatencyRecorder()
 
@@ -125,8 +125,8 @@ private final class ConsumerSession {
         }
     }
 
-    /// Whether the rate allows another batch, which is then counted as acknowledged. If not, schedules the next
-    /// attempt.
+    /// Returns whether the rate limit allows acknowledging another batch. If so, the batch is counted against the
+    /// limit. If not, another attempt is scheduled.
     private func mayAcknowledge() -> Bool {
         let time = DispatchTime.now().uptimeNanoseconds
         guard let due = limiter?.due(at: time) else { return true }

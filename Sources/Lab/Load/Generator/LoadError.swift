@@ -1,4 +1,4 @@
-/// Why a load round failed although no channel did.
+/// A failure of a load round that is not a connection or channel error.
 package enum LoadError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Fewer or more messages arrived than were published.
     case miscounted(String)

@@ -11,7 +11,7 @@ package struct LoadGenerator: Sendable {
     private let plan: LoadPlan
     private let serverProcess: Int32?
     private let progressInterval: Duration
-    /// The name prefix of its queues.
+    /// The name prefix of the generator's queues.
     package var prefix = "warren.perf."
 
     /// A generator for one broker. With `serverProcess`, the broker's process id on this machine, it measures the
@@ -60,7 +60,7 @@ package struct LoadGenerator: Sendable {
             result = .failure(error)
         }
         progress(LoadProgress(.deleting))
-        // Ignore a failed deletion, because the result of the round is more informative.
+        // Ignore a failed deletion, so that its error does not hide the round's result or error.
         try? await queues.delete(on: control)
         await control.close()
         return try result.get()
@@ -79,8 +79,8 @@ package struct LoadGenerator: Sendable {
             if plan.prefetch > 0 { try await channel.call(BasicQos(prefetchCount: plan.prefetch)) }
             let consumer = LoadConsumer(plan: plan, channel: channel, on: connection.eventLoop)
             await consumer.attach()
-            let own = queues.names(ofConsumer: number, of: plan.consumers)
-            try await channel.call(all: own.map { BasicConsume(queue: $0, noAck: plan.ackBatch == 0) })
+            let consumerQueues = queues.names(ofConsumer: number, of: plan.consumers)
+            try await channel.call(all: consumerQueues.map { BasicConsume(queue: $0, noAck: plan.ackBatch == 0) })
             round.consumers.append(consumer)
         }
         let properties = BasicProperties(deliveryMode: plan.isPersistent ? 2 : nil)

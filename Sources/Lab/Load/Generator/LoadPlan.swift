@@ -1,8 +1,8 @@
 /// What a load generator does to one broker in one round.
 package struct LoadPlan: Hashable, Sendable, Codable {
-    /// Connections that publish.
+    /// The number of publishing connections.
     package var publishers = 1
-    /// Connections that consume; 0 publishes only.
+    /// The number of consuming connections. With 0, the round only publishes.
     package var consumers = 1
     /// The number of queues. Publishers publish to each of them in turn, and every queue has a consumer.
     package var queues = 1
@@ -14,19 +14,19 @@ package struct LoadPlan: Hashable, Sendable, Codable {
     package var isPersistent = false
     /// Maximum number of unconfirmed publishes of each publisher; 0 publishes without confirms.
     package var confirmWindow = 0
-    /// Whether a publisher fills its window, and waits until all of it is confirmed before it goes on.
+    /// Whether a publisher sends a full confirm window, and then waits for all those confirms before it sends more.
     package var confirmsInBatches = false
     /// The number of publishes in each transaction, or 0 for no transactions.
     package var transactionSize = 0
-    /// Deliveries acknowledged at once; 0 is automatic acknowledgement.
+    /// The number of deliveries that each ack covers, or 0 for automatic acknowledgement.
     package var ackBatch = 0
     /// Maximum number of unacknowledged deliveries of each consumer; 0 means no limit.
     package var prefetch: UInt16 = 0
-    /// Messages a second of each publisher, at even intervals; 0 is as fast as the broker takes them.
+    /// The messages per second that each publisher sends, evenly spaced, or 0 for as fast as the broker accepts them.
     package var publishRate = 0.0
     /// The most messages per second that each consumer acknowledges while the publishers run, or 0 for no limit.
     package var consumeRate = 0.0
-    /// Seconds of publishing.
+    /// How long the publishers run, in seconds.
     package var seconds = 5.0
 
     /// A body of at least this size starts with the time at which it was published.
@@ -36,7 +36,8 @@ package struct LoadPlan: Hashable, Sendable, Codable {
     /// The range of rates that can be set, in messages per second.
     private static let rates = 0.01...10_000_000
 
-    /// One publisher and one consumer, one queue, transient, without confirms, with automatic acks.
+    /// Creates the default plan: one publisher, one consumer and one queue, with transient messages, no confirms and
+    /// automatic acks.
     package init() {}
 
     /// Why the plan cannot be run; nil if it can.

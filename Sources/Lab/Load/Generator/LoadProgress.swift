@@ -4,11 +4,11 @@ package struct LoadProgress: Hashable, Sendable, CustomStringConvertible {
     package enum Phase: String, Sendable {
         /// Queues and connections are being created.
         case preparing
-        /// Messages are published.
+        /// The publishers are running.
         case publishing
         /// The generator waits until everything published is confirmed and consumed.
         case draining
-        /// The queues are deleted.
+        /// The queues are being deleted.
         case deleting
     }
 
@@ -22,10 +22,10 @@ package struct LoadProgress: Hashable, Sendable, CustomStringConvertible {
     /// Messages consumed per second since the previous report.
     package var consumeRate = 0.0
 
-    /// The beginning of a phase.
+    /// Creates the progress at the start of a phase, with all counts at zero.
     package init(_ phase: Phase) { self.phase = phase }
 
-    /// The progress `seconds` after this one, with the rates between them.
+    /// Returns the next progress report, taken `seconds` after this one. Its rates cover the time between the two.
     func next(_ phase: Phase, published: UInt64, consumed: UInt64, seconds: Double) -> LoadProgress {
         var next = LoadProgress(phase)
         next.published = published

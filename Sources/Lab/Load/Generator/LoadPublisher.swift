@@ -10,8 +10,8 @@ final class LoadPublisher: Sendable {
     private let totals: PublisherTotals
     private let session: NIOLoopBoundBox<PublisherSession>
 
-    /// Creates a publisher that uses each of `templates` in turn, starting at the index `first`. `eventLoop` must be the
-    /// event loop of the channel's connection.
+    /// Creates a publisher that uses each of `templates` in turn, starting at the index `first`. `eventLoop` must be
+    /// the event loop of the channel's connection.
     init(plan: LoadPlan, templates: [PublishTemplate], first: Int, channel: ClientChannel, on eventLoop: any EventLoop)
     {
         self.channel = channel
@@ -89,9 +89,10 @@ private final class PublisherSession {
     private var isStopped = false
     private var isScheduled = false
     private var confirmedUpTo: UInt64 = 0
-    /// Tags above `confirmedUpTo` that were confirmed one by one.
+    /// The delivery tags above `confirmedUpTo` that were confirmed out of order.
     private var confirmedBeyond: Set<UInt64> = []
-    /// When each unconfirmed message was published, in nanoseconds. This is a ring as long as the confirm window.
+    /// When each unconfirmed message was published, in nanoseconds. This is a ring buffer with one slot for each
+    /// message in the confirm window.
     private var publishTimes: [UInt64]
     /// The number of publishes in the open transaction.
     private var openPublishes = 0
@@ -139,7 +140,8 @@ private final class PublisherSession {
         publishSome()
     }
 
-    /// How many more publishes may be unconfirmed. A batch begins only when the one before is confirmed.
+    /// How many more messages fit into the confirm window. In batch mode, the window moves only when a whole batch is
+    /// confirmed.
     private var roomInWindow: Int {
         let window = UInt64(plan.confirmWindow)
         let start = plan.confirmsInBatches ? confirmedUpTo - confirmedUpTo % window : confirmedUpTo
@@ -184,8 +186,8 @@ private final class PublisherSession {
         if openPublishes == plan.transactionSize { commit() }
     }
 
-    /// Schedules the next turn. If the confirm window or the socket is full, or a commit is in flight, nothing is
-    /// scheduled: publishing resumes with the next confirm, write or commit reply.
+    /// Schedules the next call of `publishSome()`. If the confirm window or the socket is full, or a commit is in
+    /// flight, nothing is scheduled, because the next confirm, write or commit reply resumes publishing.
     private func scheduleNextTurn(at now: UInt64) {
         guard !isScheduled, failure == nil, channel.isWritable, !isCommitting else { return }
         if isStopped, openPublishes == 0 { return }
@@ -205,8 +207,9 @@ private final class PublisherSession {
         }
     }
 
-    /// Commits the transaction; the next one begins after the broker's answer. This stays on the event loop: with one
-    /// publish per transaction, a change of thread would cost more than the broker's work.
+    /// Commits the transaction. The next one begins after the broker's reply. This uses a callback on the event loop
+    /// instead of `await`, because with one publish per transaction a thread switch would cost more than the broker's
+    /// work.
     private func commit() {
         isCommitting = true
         channel.ask(TxCommit()) { [weak self] reply in
@@ -231,9 +234,9 @@ private final class PublisherSession {
         let now = DispatchTime.now().uptimeNanoseconds
         let first = multiple ? confirmedUpTo + 1 : tag
         guard tag > confirmedUpTo, tag <= published else { return }
-        var count: UInt64 = 0
+        var newlySettled: UInt64 = 0
         for number in first...tag where !confirmedBeyond.contains(number) {
-            count += 1
+            newlySettled += 1
             let sent = publishTimes[Int((number - 1) % UInt64(plan.confirmWindow))]
             latency.record(nanoseconds: now > sent ? now - sent : 0)
         }
@@ -247,9 +250,9 @@ private final class PublisherSession {
             confirmedBeyond.insert(tag)
         }
         if isAck {
-            totals.confirmed.add(count, ordering: .relaxed)
+            totals.confirmed.add(newlySettled, ordering: .relaxed)
         } else {
-            totals.refused.add(count, ordering: .relaxed)
+            totals.refused.add(newlySettled, ordering: .relaxed)
         }
         totals.lastEvent.store(now, ordering: .relaxed)
         publishSome()

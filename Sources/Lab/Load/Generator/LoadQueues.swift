@@ -18,7 +18,7 @@ struct LoadQueues {
         arguments = plan.queueType.map { ["x-queue-type": .string($0)] } ?? FieldTable()
     }
 
-    /// Declares all queues. Throws the broker's refusal; some queues may exist then.
+    /// Declares all queues. If the broker refuses one, this throws, and some of the queues may already exist.
     func declare(on connection: ClientConnection) async throws {
         try await callForEachQueue(on: connection) { QueueDeclare(queue: $0, durable: isDurable, arguments: arguments) }
     }
@@ -28,8 +28,9 @@ struct LoadQueues {
         try await callForEachQueue(on: connection) { QueueDelete(queue: $0) }
     }
 
-    /// Calls a method for each queue, on several channels at once. A broker answers the methods of one channel one
-    /// after the other, each after its change is on disk; the changes of several channels reach the disk together.
+    /// Calls a method for each queue, on several channels at once. This is faster than one channel, because a broker
+    /// handles a channel's methods one at a time and waits for the disk after each, while it can write the changes of
+    /// several channels together.
     private func callForEachQueue(
         on connection: ClientConnection, _ method: (String) -> some MethodPayload & Sendable
     ) async throws {
@@ -45,14 +46,14 @@ struct LoadQueues {
         }
     }
 
-    /// The queues of one consumer. All queues have the same number of consumers, and all consumers the same number of
-    /// queues, give or take one.
+    /// The queues that one consumer reads. The distribution is even: all queues have the same number of consumers, and
+    /// all consumers have the same number of queues, give or take one.
     func names(ofConsumer consumer: Int, of consumers: Int) -> [String] {
         consumers >= names.count
             ? [names[consumer % names.count]]
             : stride(from: consumer, to: names.count, by: consumers).map { names[$0] }
     }
 
-    /// The index of the queue with which a publisher begins: publishers begin with different queues.
+    /// The index of the queue that a publisher sends to first. The publishers' starting points are spread evenly.
     func firstIndex(ofPublisher publisher: Int, of publishers: Int) -> Int { publisher * names.count / publishers }
 }

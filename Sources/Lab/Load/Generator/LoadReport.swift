@@ -7,30 +7,30 @@ package struct LoadReport: Hashable, Sendable, Codable {
     package var product: String
     /// Messages published.
     package var published: UInt64
-    /// Messages confirmed, by a confirm or a commit; 0 without either.
+    /// The number of messages that were confirmed or committed; 0 if the plan uses neither confirms nor transactions.
     package var confirmed: UInt64
     /// Messages refused by `basic.nack`.
     package var refused: UInt64
     /// Messages consumed.
     package var consumed: UInt64
-    /// Seconds from the first publish to the last event that counts: confirm, delivery, or publish.
+    /// The seconds from the first publish to the last publish, confirm or delivery.
     package var seconds: Double
-    /// Messages a second from the first publish to the last event: consumed messages, or published ones if none were
-    /// consumed. With a limit on consuming it is `consumeRate`, because messages that are left when publishing ends are
-    /// consumed without that limit.
+    /// The overall rate in messages per second: the consumed messages (or the published ones, if none were consumed)
+    /// divided by `seconds`. If the plan limits the consume rate, this equals `consumeRate` instead, because the
+    /// backlog that remains after publishing ends is consumed without the limit.
     package private(set) var rate: Double
-    /// Megabytes (10^6 bytes) of bodies a second at that rate.
+    /// The throughput of message bodies at `rate`, in megabytes (10^6 bytes) per second.
     package private(set) var megabytesPerSecond: Double
-    /// Messages a second published while publishing lasted.
+    /// The messages published per second during the publishing phase.
     package var publishRate: Double
-    /// Messages a second consumed while publishing lasted.
+    /// The messages consumed per second during the publishing phase.
     package var consumeRate: Double
-    /// Microseconds from publish to confirm, or from the first publish of a transaction to its commit; nil without
-    /// either.
+    /// The microseconds from publish to confirm, or from the first publish of a transaction to its commit. Nil if the
+    /// plan uses neither confirms nor transactions.
     package var confirmLatency: Latency?
     /// Microseconds from publish to delivery; nil without consumers or with bodies under 8 bytes.
     package var deliveryLatency: Latency?
-    /// Microseconds of the broker's CPU time for each message; nil without its process id.
+    /// The broker's CPU time per message, in microseconds. Nil if the broker's process id was not given.
     package var serverMicrosecondsPerMessage: Double?
 
     /// Percentiles in microseconds.
@@ -51,7 +51,7 @@ package struct LoadReport: Hashable, Sendable, Codable {
         }
     }
 
-    /// The counts of a round and the time it took, from which the rates follow.
+    /// Creates a report, and computes `rate` and `megabytesPerSecond` from the counts and the duration.
     package init(
         plan: LoadPlan, broker: String, product: String, published: UInt64, confirmed: UInt64, refused: UInt64,
         consumed: UInt64, seconds: Double, publishRate: Double = 0, consumeRate: Double = 0
@@ -72,8 +72,8 @@ package struct LoadReport: Hashable, Sendable, Codable {
         megabytesPerSecond = rate * Double(plan.bodyBytes) / 1e6
     }
 
-    /// A table of reports; several rounds of one broker become their median, and each broker is compared with the
-    /// first.
+    /// Formats reports as a table with one row for each broker. The row shows the broker's round with the median rate,
+    /// and the ratio of that rate to the first broker's.
     package static func table(_ reports: [LoadReport]) -> String {
         var brokers: [String] = []
         for report in reports where !brokers.contains(report.broker) { brokers.append(report.broker) }
@@ -81,14 +81,14 @@ package struct LoadReport: Hashable, Sendable, Codable {
         var firstRate: Double?
         for broker in brokers {
             let rounds = reports.filter { $0.broker == broker }.sorted { $0.rate < $1.rate }
-            let middle = rounds[rounds.count / 2]
-            let base = firstRate ?? middle.rate
+            let medianRound = rounds[rounds.count / 2]
+            let base = firstRate ?? medianRound.rate
             firstRate = base
             rows.append([
-                broker, middle.product, String(Int(middle.rate)),
-                base > 0 ? decimal(middle.rate / base) : "–", decimal(middle.megabytesPerSecond),
-                middle.serverMicrosecondsPerMessage.map(decimal) ?? "–", latency(middle.confirmLatency),
-                latency(middle.deliveryLatency),
+                broker, medianRound.product, String(Int(medianRound.rate)),
+                base > 0 ? decimal(medianRound.rate / base) : "–", decimal(medianRound.megabytesPerSecond),
+                medianRound.serverMicrosecondsPerMessage.map(decimal) ?? "–", latency(medianRound.confirmLatency),
+                latency(medianRound.deliveryLatency),
             ])
         }
         let widths = rows[0].indices.map { column in rows.map { $0[column].count }.max() ?? 0 }

@@ -3,15 +3,15 @@ internal import WarrenAMQPClient
 
 /// One round of load, from the first publish until every message is confirmed and consumed.
 struct LoadRound {
-    /// After this time without any event, missing messages count as lost.
+    /// The round fails if messages are missing and nothing has been published, confirmed or delivered for this long.
     private static let drainTimeoutNanoseconds: UInt64 = 10_000_000_000
     /// The time between two checks whether everything has arrived.
     private static let checkInterval = Duration.milliseconds(2)
-    /// While draining, progress is reported about once a second.
+    /// While draining, progress is reported after this many checks, which is about once a second.
     private static let checksPerProgress = 500
 
     let plan: LoadPlan
-    /// "HOST:PORT".
+    /// The broker's address, as "HOST:PORT".
     let broker: String
     let product: String
     let serverProcess: Int32?
@@ -36,8 +36,8 @@ struct LoadRound {
         var meter = Meter(begin: begin)
         let end = begin + UInt64(plan.seconds * 1e9)
         while DispatchTime.now().uptimeNanoseconds < end {
-            let left = Duration.nanoseconds(Int64(end - min(end, DispatchTime.now().uptimeNanoseconds)))
-            try await Task.sleep(for: min(left, interval))
+            let timeLeft = Duration.nanoseconds(Int64(end - min(end, DispatchTime.now().uptimeNanoseconds)))
+            try await Task.sleep(for: min(timeLeft, interval))
             progress(meter.measure(.publishing, published: published, consumed: consumed))
             try checkFailures()
         }
@@ -51,12 +51,13 @@ struct LoadRound {
         let cpuAfter = serverProcess.flatMap(ProcessTime.seconds)
         for connection in connections { await connection.close() }
 
-        let publishing = Double(stopped - begin) / 1e9
+        let publishingSeconds = Double(stopped - begin) / 1e9
         var report = LoadReport(
             plan: plan, broker: broker, product: product, published: published,
             confirmed: publishers.reduce(0) { $0 + $1.confirmed }, refused: publishers.reduce(0) { $0 + $1.refused },
             consumed: consumed, seconds: Double(last - begin) / 1e9,
-            publishRate: Double(publishedInTime) / publishing, consumeRate: Double(consumedInTime) / publishing)
+            publishRate: Double(publishedInTime) / publishingSeconds,
+            consumeRate: Double(consumedInTime) / publishingSeconds)
         var confirmLatencies: [LatencyRecorder] = []
         for publisher in publishers { confirmLatencies.append(await publisher.latency()) }
         report.confirmLatency = LatencyRecorder.merged(confirmLatencies)

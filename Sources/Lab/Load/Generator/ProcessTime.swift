@@ -6,10 +6,11 @@ struct ProcessTime {
     /// there is no such process.
     static func seconds(of process: Int32) -> Double? {
         guard let text = try? String(contentsOfFile: "/proc/\(process)/stat", encoding: .utf8),
-            // The second field is the command in parentheses and may hold anything.
+            // The second field is the command name in parentheses. It may contain spaces and ")", so skip past it.
             let end = text.lastIndex(of: ")")
         else { return nil }
         let fields = text[text.index(after: end)...].split(separator: " ")
+        // `fields` starts at field 3, so the indices 11 and 12 are fields 14 (utime) and 15 (stime).
         guard fields.count > 12, let user = Double(fields[11]), let system = Double(fields[12]) else { return nil }
         return (user + system) / Double(sysconf(Int32(_SC_CLK_TCK)))
     }

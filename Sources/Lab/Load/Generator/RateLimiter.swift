@@ -26,6 +26,6 @@ struct RateLimiter {
     /// Records that `count` messages were sent or acknowledged.
     mutating func advance(_ count: Int) { next += Double(count) * interval }
 
-    /// Nanoseconds until the next message is due; 0 when it is.
+    /// The nanoseconds until the next message is due, or 0 if it is already due.
     func wait(at now: UInt64) -> UInt64 { next > Double(now) ? UInt64((next - Double(now)).rounded(.up)) : 0 }
 }

@@ -10,7 +10,7 @@ public struct FrameHeader: Hashable, Sendable {
 
     /// The raw value of a `FrameType`, if the frame is valid.
     public let type: UInt8
-    /// The channel it belongs to; 0 is the connection itself.
+    /// The channel that the frame belongs to; 0 is the connection itself.
     public let channel: UInt16
     /// The size of the payload in bytes.
     public let size: UInt32

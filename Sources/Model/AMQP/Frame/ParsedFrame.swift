@@ -1,9 +1,9 @@
-/// One whole frame, in borrowed bytes.
+/// One complete frame. Its payload points into the receive buffer and is not copied.
 @frozen
 public struct ParsedFrame {
     /// How to interpret the payload.
     public let type: FrameType
-    /// The channel it belongs to; 0 is the connection itself.
+    /// The channel that the frame belongs to; 0 is the connection itself.
     public let channel: UInt16
     /// The bytes between the frame header and the frame-end octet.
     public let payload: UnsafeRawBufferPointer

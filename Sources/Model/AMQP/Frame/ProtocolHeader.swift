@@ -1,6 +1,6 @@
-/// The eight bytes with which a client begins (AMQP 0-9-1 §4.2.2).
+/// The first eight bytes that a client sends on a connection (AMQP 0-9-1 §4.2.2).
 public enum ProtocolHeader {
-    /// "AMQP", 0, 0-9-1.
+    /// The header of AMQP 0-9-1: the letters "AMQP", a zero, and the version 0, 9, 1.
     public static let bytes: [UInt8] = [0x41, 0x4D, 0x51, 0x50, 0, 0, 9, 1]
     /// The header of AMQP 0-9. Perl's clients send it and then speak 0-9-1, which RabbitMQ accepts.
     private static let former: [UInt8] = [0x41, 0x4D, 0x51, 0x50, 1, 1, 0, 9]
@@ -18,8 +18,8 @@ public enum ProtocolHeader {
 
     /// Identifies the protocol from the first bytes of a connection.
     public static func parse(_ received: UnsafeRawBufferPointer) -> Outcome {
-        let known = received.prefix(bytes.count)
-        guard bytes.starts(with: known) || former.starts(with: known) else { return .other }
-        return known.count == bytes.count ? .amqp091 : .incomplete
+        let start = received.prefix(bytes.count)
+        guard bytes.starts(with: start) || former.starts(with: start) else { return .other }
+        return start.count == bytes.count ? .amqp091 : .incomplete
     }
 }

@@ -1,6 +1,6 @@
-/// Whole frames.
+/// Writing complete frames.
 extension WireWriter {
-    /// Writes a frame around what `payload` writes.
+    /// Writes a frame header, then whatever `payload` writes, then the frame-end octet.
     @inlinable @inline(__always)
     public mutating func writeFrame(
         _ type: FrameType, channel: UInt16, payload: (inout WireWriter) -> Void
@@ -8,6 +8,7 @@ extension WireWriter {
         write(type.rawValue)
         write(channel)
         let sizeOffset = count
+        // Write a placeholder for the payload size, and fill it in afterwards.
         write(UInt32(0))
         payload(&self)
         overwrite(UInt32(truncatingIfNeeded: count - sizeOffset - 4), at: sizeOffset)
@@ -25,15 +26,16 @@ extension WireWriter {
 
     /// Writes a content header frame, then the body in frames of at most `frameMax` bytes. 0 means no limit.
     ///
-    /// A limit below nine bytes counts as nine, because each frame must carry some payload.
+    /// A limit below nine bytes is treated as nine, because a frame has eight bytes of overhead and must carry some
+    /// payload.
     public mutating func writeContent(
         header: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, channel: UInt16, frameMax: UInt32
     ) {
         writeFrame(.header, channel: channel) { $0.write(header) }
-        let largest = frameMax == 0 ? Int(UInt32.max) : max(Int(frameMax) - FrameHeader.overhead, 1)
+        let maxPayload = frameMax == 0 ? Int(UInt32.max) : max(Int(frameMax) - FrameHeader.overhead, 1)
         var offset = 0
         while offset < body.count {
-            let end = min(offset + largest, body.count)
+            let end = min(offset + maxPayload, body.count)
             writeFrame(.body, channel: channel) { $0.write(UnsafeRawBufferPointer(rebasing: body[offset..<end])) }
             offset = end
         }

@@ -44,7 +44,7 @@ public struct BasicDeliver: MethodPayload, Hashable, Sendable {
     public var consumerTag: String
     /// The sequence number of the delivery on its channel.
     public var deliveryTag: UInt64
-    /// Whether it was delivered before.
+    /// Whether the message was delivered before.
     public var redelivered: Bool
     /// The exchange that the message is published to; empty for the default exchange.
     public var exchange: String
@@ -120,7 +120,7 @@ public struct BasicGetOK: MethodPayload, Hashable, Sendable {
     public static let id = MethodID(classID: 60, methodID: 71)
     /// The sequence number of the delivery on its channel.
     public var deliveryTag: UInt64
-    /// Whether it was delivered before.
+    /// Whether the message was delivered before.
     public var redelivered: Bool
     /// The exchange that the message is published to; empty for the default exchange.
     public var exchange: String
@@ -336,9 +336,9 @@ public struct BasicPublish: MethodPayload, Hashable, Sendable {
     public var exchange: String
     /// The routing key that the publisher gave the message.
     public var routingKey: String
-    /// Return the message if no queue takes it.
+    /// Whether the broker returns the message if it cannot be routed to any queue.
     public var mandatory: Bool
-    /// Return the message if no consumer takes it at once.
+    /// Whether the broker returns the message if it cannot be delivered to a consumer at once.
     public var immediate: Bool
 
     /// Creates the method for sending.

@@ -5,7 +5,7 @@ package struct BasicQos: MethodPayload, Hashable, Sendable {
     package var prefetchSize: UInt32
     /// Prefetch window in messages; 0 means no limit.
     package var prefetchCount: UInt16
-    /// One limit for the whole channel instead of one for each consumer (RabbitMQ's meaning).
+    /// Whether the limit is shared by the whole channel instead of applying to each consumer (as RabbitMQ defines it).
     package var global: Bool
 
     package init(prefetchSize: UInt32 = 0, prefetchCount: UInt16 = 0, global: Bool = false) {

@@ -33,7 +33,7 @@ package struct ChannelOpenOK: MethodPayload, Hashable, Sendable {
 /// `channel.flow` (AMQP 0-9-1 §1.5).
 package struct ChannelFlow: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 20, methodID: 20)
-    /// Whether deliveries flow.
+    /// True to resume deliveries on the channel, false to pause them.
     package var active: Bool
 
     package init(active: Bool = false) {
@@ -54,7 +54,7 @@ package struct ChannelFlow: MethodPayload, Hashable, Sendable {
 /// `channel.flow-ok` (AMQP 0-9-1 §1.5).
 package struct ChannelFlowOK: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 20, methodID: 21)
-    /// Whether deliveries flow.
+    /// Whether deliveries on the channel are now running rather than paused.
     package var active: Bool
 
     package init(active: Bool = false) {

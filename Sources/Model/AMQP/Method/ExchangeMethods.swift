@@ -3,13 +3,13 @@ package struct ExchangeDeclare: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 40, methodID: 10)
     package var exchange: String
     package var type: String
-    /// Only check that it exists.
+    /// Whether to only check that the exchange exists, without creating it.
     package var passive: Bool
-    /// Survives a restart.
+    /// Whether the exchange survives a broker restart.
     package var durable: Bool
     /// Delete the exchange once its last binding is removed.
     package var autoDelete: Bool
-    /// Takes messages from other exchanges only.
+    /// Whether the exchange accepts messages only from other exchanges, not from publishers.
     package var `internal`: Bool
     /// Whether the peer should send no reply.
     package var noWait: Bool
@@ -66,7 +66,7 @@ package struct ExchangeDeclareOK: EmptyMethod, Hashable, Sendable {
 package struct ExchangeDelete: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 40, methodID: 20)
     package var exchange: String
-    /// Only if it has no bindings.
+    /// Whether to delete the exchange only if it has no bindings.
     package var ifUnused: Bool
     /// Whether the peer should send no reply.
     package var noWait: Bool

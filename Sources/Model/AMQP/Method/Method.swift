@@ -65,7 +65,7 @@ package enum Method: Hashable, Sendable {
     case txRollback(TxRollback)
     case txRollbackOK(TxRollbackOK)
 
-    /// Reads a method frame's payload. Arguments must end where the payload does.
+    /// Decodes a method frame's payload. Extra bytes after the last argument are an error.
     /// - Throws: If the method is unknown, or its arguments are malformed.
     package static func decode(_ payload: UnsafeRawBufferPointer) throws(MethodError) -> Method {
         var reader = WireReader(payload)
@@ -149,7 +149,7 @@ package enum Method: Hashable, Sendable {
         }
     }
 
-    /// The arguments, whatever the method.
+    /// The method's arguments, with their concrete type erased.
     package var payload: any MethodPayload {
         switch self {
         case .connectionStart(let payload): payload
@@ -222,6 +222,6 @@ package enum Method: Hashable, Sendable {
     /// Class and method id.
     package var id: MethodID { type(of: payload).id }
 
-    /// Writes a method frame's payload: ids, then arguments.
+    /// Writes a method frame's payload: the class and method numbers, then the arguments.
     package func encode(into writer: inout WireWriter) { payload.encode(into: &writer) }
 }

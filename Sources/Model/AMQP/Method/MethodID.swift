@@ -6,11 +6,11 @@ public struct MethodID: Hashable, Sendable, CustomStringConvertible {
     /// The first four bytes of a method frame's payload. The upper half is the class, and the lower half is the method.
     public let rawValue: UInt32
 
-    /// The method whose payload begins with this word.
+    /// Creates an id from the first four bytes of a method frame's payload, as a big-endian integer.
     @inlinable
     public init(rawValue: UInt32) { self.rawValue = rawValue }
 
-    /// The method of a method frame's payload; nil if the payload is too short to name one.
+    /// Reads the id at the start of a method frame's payload. Returns nil if the payload is shorter than four bytes.
     @inlinable @inline(__always)
     public init?(payload: UnsafeRawBufferPointer) {
         var reader = ByteReader(payload)
@@ -30,7 +30,7 @@ public struct MethodID: Hashable, Sendable, CustomStringConvertible {
     @inlinable
     public var methodID: UInt16 { UInt16(truncatingIfNeeded: rawValue) }
 
-    /// The method's name, such as "queue.declare"; for a method that AMQP does not have, the numbers.
+    /// The method's name, such as "queue.declare", or its class and method numbers if the method is unknown.
     public var name: String { MethodNames.all[self] ?? "\(classID).\(methodID)" }
 
     /// The same as ``name``.
@@ -54,7 +54,7 @@ public protocol MethodPayload {
 }
 
 extension MethodPayload {
-    /// Writes a method frame's payload: ids, then arguments.
+    /// Writes a method frame's payload: the class and method numbers, then the arguments.
     public func encode(into writer: inout WireWriter) {
         writer.write(Self.id.rawValue)
         encodeArguments(into: &writer)

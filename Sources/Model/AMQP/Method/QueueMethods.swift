@@ -2,9 +2,9 @@
 package struct QueueDeclare: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 50, methodID: 10)
     package var queue: String
-    /// Only check that it exists.
+    /// Whether to only check that the queue exists, without creating it.
     package var passive: Bool
-    /// Survives a restart.
+    /// Whether the queue survives a broker restart.
     package var durable: Bool
     /// Only this connection may use the queue.
     package var exclusive: Bool
@@ -178,9 +178,9 @@ package struct QueuePurgeOK: MethodPayload, Hashable, Sendable {
 package struct QueueDelete: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 50, methodID: 40)
     package var queue: String
-    /// Only if it has no consumers.
+    /// Whether to delete the queue only if it has no consumers.
     package var ifUnused: Bool
-    /// Only if it has no messages.
+    /// Whether to delete the queue only if it has no messages.
     package var ifEmpty: Bool
     /// Whether the peer should send no reply.
     package var noWait: Bool

@@ -1,6 +1,6 @@
-/// A header with more routing keys for a message (RabbitMQ, "Sender-selected Distribution").
+/// A message header that lists additional routing keys (RabbitMQ, "Sender-selected Distribution").
 public enum CopyHeader: String, Sendable {
-    /// Consumers see these keys.
+    /// The `CC` header, which stays in the message, so consumers see its keys.
     case open = "CC"
     /// The broker removes this header before it delivers the message.
     case blind = "BCC"
@@ -12,12 +12,12 @@ public enum CopyHeader: String, Sendable {
     }
 }
 
-/// Replies without a queue (RabbitMQ, "Direct Reply-to").
+/// The pseudo-queue through which a client receives replies without declaring a queue (RabbitMQ, "Direct Reply-to").
 public enum DirectReplyTo {
-    /// A client consumes from this name, and gives it as `reply_to` of its requests.
+    /// The pseudo-queue's name. A client consumes from it, and sets it as the `reply_to` property of its requests.
     public static let name = "amq.rabbitmq.reply-to"
 
-    /// Whether these bytes are `name`.
+    /// Whether `bytes` are the UTF-8 encoding of ``name``.
     public static func isName(_ bytes: UnsafeRawBufferPointer) -> Bool {
         bytes.count == name.utf8.count && bytes.elementsEqual(name.utf8)
     }

@@ -8,11 +8,11 @@ public struct BasicProperties: Hashable, Sendable {
     public var headers: FieldTable?
     /// 1 for a transient message, 2 for a persistent one.
     public var deliveryMode: UInt8?
-    /// 0 to 9, or up to the queue's `x-max-priority` where that is higher.
+    /// The message's priority: 0 to 9, or up to the queue's `x-max-priority` if that is higher.
     public var priority: UInt8?
     /// An application's identifier of the request that this message answers.
     public var correlationID: String?
-    /// Where to reply to.
+    /// The address for replies, usually the name of a queue.
     public var replyTo: String?
     /// The message's time to live in milliseconds, as text.
     public var expiration: String?
@@ -26,7 +26,7 @@ public struct BasicProperties: Hashable, Sendable {
     public var userID: String?
     /// The application that published the message.
     public var appID: String?
-    /// Deprecated, but still carried.
+    /// The `cluster-id` property. It is deprecated, but is still read and written.
     public var clusterID: String?
 
     /// Creates properties. Each is absent by default.
@@ -52,7 +52,7 @@ public struct BasicProperties: Hashable, Sendable {
         self.clusterID = clusterID
     }
 
-    /// Reads property flags and the properties that they name (AMQP 0-9-1 §4.2.6.1).
+    /// Reads the property flags, and then each property that they mark as present (AMQP 0-9-1 §4.2.6.1).
     /// - Throws: If the bytes are truncated or malformed.
     public init(decoding reader: inout WireReader) throws(WireError) {
         self.init()
@@ -78,6 +78,7 @@ public struct BasicProperties: Hashable, Sendable {
     public func encode(into writer: inout WireWriter) {
         var flags: PropertyFlags = []
         let offset = writer.count
+        // Write a placeholder for the flags, and fill it in at the end.
         writer.write(UInt16(0))
         func note(_ flag: PropertyFlags, _ text: String?, _ writer: inout WireWriter) {
             guard let text else { return }
@@ -115,6 +116,7 @@ public struct BasicProperties: Hashable, Sendable {
 }
 
 extension WireReader {
-    /// A short string as text; bytes that are not UTF-8 are replaced, because properties are for people to read.
+    /// Reads a short string as text. Invalid UTF-8 is replaced instead of rejected, because the decoded properties are
+    /// meant for people to read.
     mutating func readShortText() throws(WireError) -> String { String(decoding: try readShortBytes(), as: UTF8.self) }
 }

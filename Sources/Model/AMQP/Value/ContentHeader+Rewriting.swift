@@ -21,9 +21,10 @@ extension ContentHeader {
     ) throws(WireError) {
         let scan = try ContentHeaderScan(payload: payload)
         var reader = WireReader(payload)
-        // Class, weight and size of the body.
+        // Skip the class, the weight and the body size.
         _ = try reader.readBytes(12)
         var flags = PropertyFlags(rawValue: try reader.readUInt16())
+        // If there are no headers to change or add, copy the properties unchanged.
         guard scan.headers?.isEmpty == false || !added.isEmpty else {
             writer.write(flags.rawValue)
             return writer.write(reader.readRest())
@@ -33,12 +34,14 @@ extension ContentHeader {
         writer.write(flags.rawValue)
         if flags.contains(.contentType) { writer.writeShortBytes(try reader.readShortBytes()) }
         if flags.contains(.contentEncoding) { writer.writeShortBytes(try reader.readShortBytes()) }
+        // Skip the original header table, which `scan` already points to.
         if scan.headers != nil { _ = try reader.readLongBytes() }
         let lengthOffset = writer.count
         writer.write(UInt32(0))
         if let headers = scan.headers { try rewrite(headers, into: &writer, change) }
         added.encodePairs(into: &writer)
         if writer.count == lengthOffset + 4 {
+            // No header remains, so remove the table's length field and clear its flag.
             flags.remove(.headers)
             writer.truncate(to: lengthOffset)
             writer.overwrite(flags.rawValue, at: start)

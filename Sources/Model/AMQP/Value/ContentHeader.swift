@@ -1,15 +1,15 @@
-/// The header of a content (AMQP 0-9-1 §4.2.6.1).
+/// The payload of a content header frame: a message's body size and properties (AMQP 0-9-1 §4.2.6.1).
 public struct ContentHeader: Hashable, Sendable {
     /// Class of the method that carries the content: 60, basic.
     public var classID: UInt16
-    /// Must be 0; RabbitMQ refuses anything else.
+    /// An unused field that must be 0. RabbitMQ refuses any other value.
     public var weight: UInt16
     /// The size of the body that follows, in bytes.
     public var bodySize: UInt64
     /// The message's properties.
     public var properties: BasicProperties
 
-    /// Creates a header, by default of the class basic.
+    /// Creates a content header. The class defaults to `basic`.
     public init(
         classID: UInt16 = BasicPublish.id.classID, weight: UInt16 = 0, bodySize: UInt64,
         properties: BasicProperties = BasicProperties()
@@ -20,7 +20,7 @@ public struct ContentHeader: Hashable, Sendable {
         self.properties = properties
     }
 
-    /// Reads a header frame's payload. Properties must end where the payload does.
+    /// Decodes a header frame's payload. Extra bytes after the last property are an error.
     /// - Throws: If the bytes are truncated or malformed.
     public init(decoding payload: UnsafeRawBufferPointer) throws(WireError) {
         var reader = WireReader(payload)

@@ -4,26 +4,29 @@
 public struct ContentHeaderScan {
     /// The size of the body that follows, in bytes.
     public let bodySize: UInt64
-    /// 2 is persistent; 0 when the property is absent.
+    /// The delivery mode: 1 for transient, 2 for persistent, or 0 if the property is absent.
     public let deliveryMode: UInt8
     /// The priority, if any.
     public let priority: UInt8?
-    /// Milliseconds to live as text, if any.
+    /// The message's time to live in milliseconds, as text, or nil if it has none.
     public let expiration: UnsafeRawBufferPointer?
     /// The user that the publisher claims to be, if any.
     public let userID: UnsafeRawBufferPointer?
-    /// The encoded pairs of the header table without its length, as `FieldTable.init(decodingPairs:)` reads them.
+    /// The encoded name-value pairs of the header table, without the length prefix. Use
+    /// `FieldTable.init(decodingPairs:)` to decode them.
     public let headers: UnsafeRawBufferPointer?
     /// Whether routing needs more than the routing key, because there is a `CC` or `BCC` header, or `reply_to` is
     /// `DirectReplyTo.name`.
     public let hasAddresses: Bool
 
-    /// Reads a header frame's payload. The buffers are parts of `payload` and valid as long as it is.
+    /// Scans a header frame's payload. The buffers in the result point into `payload`, and are valid only as long as it
+    /// is.
     /// - Throws: `malformed` for a class other than 60 (basic), a weight other than 0, or bytes after the last
     ///   property.
     @inlinable @inline(__always)
     public init(payload: UnsafeRawBufferPointer) throws(WireError) {
         var reader = WireReader(payload)
+        // Check the class (60, basic) and the weight (0) with a single read.
         guard try reader.readUInt32() == UInt32(60) << 16 else { throw .malformed }
         let bodySize = try reader.readUInt64()
         let flags = PropertyFlags(rawValue: try reader.readUInt16())
@@ -80,7 +83,7 @@ public struct ContentHeaderScan {
 }
 
 extension FieldTable {
-    /// Checks that bytes are pairs of a table, without building one.
+    /// Validates the encoded name-value pairs of a table without decoding them.
     static func check(_ pairs: UnsafeRawBufferPointer, depth: Int = 0) throws(WireError) {
         guard depth < nestingLimit else { throw .malformed }
         var reader = WireReader(pairs)

@@ -1,5 +1,6 @@
 extension FieldTable {
-    /// Reads pairs until the bytes end, as in SASL AMQPLAIN, whose response is a table without its length.
+    /// Reads name-value pairs until the bytes end. This decodes a table that has no length prefix, such as the response
+    /// in SASL AMQPLAIN.
     /// - Throws: If the bytes are truncated or malformed.
     public init(decodingPairs reader: inout WireReader) throws(WireError) { try self.init(&reader, depth: 0) }
 

@@ -1,4 +1,4 @@
-/// Names and values in the order in which they were received (AMQP 0-9-1 §4.2.5.5).
+/// An AMQP field table: name-value pairs in the order in which they were received (AMQP 0-9-1 §4.2.5.5).
 public struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
     /// One name and its value.
     public struct Pair: Hashable, Sendable {
@@ -7,16 +7,17 @@ public struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
         /// The value with its AMQP type.
         public var value: FieldValue
 
-        /// A name of up to 255 bytes and its value.
+        /// Creates a pair. The name may have up to 255 bytes.
         public init(name: String, value: FieldValue) {
             self.name = name
             self.value = value
         }
     }
 
-    /// Deeper nesting of tables and arrays is refused: they are read recursively, and the stack is finite.
+    /// The limit on the nesting depth of tables and arrays. They are read recursively, so unlimited nesting could
+    /// overflow the stack.
     public static let nestingLimit = 32
-    /// Largest table in bytes: it must fit with its method into one frame of 128 KiB.
+    /// The maximum size of an encoded table in bytes, so that the table and its method fit into one frame of 128 KiB.
     public static let byteLimit = 130_000
 
     /// All pairs, in order.
@@ -36,7 +37,8 @@ public struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
     /// Whether the table has no pairs.
     public var isEmpty: Bool { pairs.isEmpty }
 
-    /// The first value with this name. Setting replaces it in its place or appends it; setting nil removes it.
+    /// The value of the first pair with this name. Setting a value replaces that pair's value, or appends a pair if
+    /// there is none. Setting nil removes the pair.
     public subscript(name: String) -> FieldValue? {
         get { pairs.first { $0.name == name }?.value }
         set {
@@ -50,7 +52,7 @@ public struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
         }
     }
 
-    /// Orders the pairs by their names, as RabbitMQ does with headers that it has changed.
+    /// Sorts the pairs by name, as RabbitMQ does with a message's headers after it has modified them.
     public mutating func sort() {
         let order = pairs.indices.sorted { left, right in
             let name = pairs[left].name.utf8

@@ -1,4 +1,5 @@
-/// A value in a field table, with RabbitMQ's reading of the type letters (RabbitMQ, "AMQP 0-9-1 Errata" §3).
+/// A value in a field table. Each case names the letter that marks its type on the wire. The letters follow RabbitMQ,
+/// which differs from the specification (RabbitMQ, "AMQP 0-9-1 Errata" §3).
 public enum FieldValue: Hashable, Sendable {
     /// `t`.
     case boolean(Bool)
@@ -6,7 +7,7 @@ public enum FieldValue: Hashable, Sendable {
     case int8(Int8)
     /// `B`.
     case uint8(UInt8)
-    /// `s`, in RabbitMQ a 16-bit integer.
+    /// `s`, which RabbitMQ uses for a 16-bit integer rather than a short string.
     case int16(Int16)
     /// `u`.
     case uint16(UInt16)
@@ -14,7 +15,7 @@ public enum FieldValue: Hashable, Sendable {
     case int32(Int32)
     /// `i`.
     case uint32(UInt32)
-    /// `l`, and `L` as RabbitMQ reads it.
+    /// `l`. Like RabbitMQ, the decoder also accepts `L`.
     case int64(Int64)
     /// `f`.
     case float(Float)
@@ -59,10 +60,10 @@ public enum FieldValue: Hashable, Sendable {
         }
     }
 
-    /// Text as `S` carries it.
+    /// Creates a long string (type `S`) from text.
     public static func string(_ text: String) -> FieldValue { .bytes(Array(text.utf8)) }
 
-    /// The value as text; nil if it is not `S` or not UTF-8.
+    /// The value as text, or nil if it is not a long string (type `S`) or not valid UTF-8.
     public var text: String? {
         guard case .bytes(let bytes) = self else { return nil }
         return String(validating: bytes, as: UTF8.self)

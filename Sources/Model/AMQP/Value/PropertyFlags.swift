@@ -36,6 +36,6 @@ public struct PropertyFlags: OptionSet, Sendable {
     public static var appID: PropertyFlags { @inlinable get { .init(rawValue: 1 << 3) } }
     /// `cluster-id`.
     public static var clusterID: PropertyFlags { @inlinable get { .init(rawValue: 1 << 2) } }
-    /// More flags follow, which no class of AMQP 0-9-1 has.
+    /// The continuation bit, which says that another word of flags follows. No class in AMQP 0-9-1 needs it.
     public static var more: PropertyFlags { @inlinable get { .init(rawValue: 1) } }
 }

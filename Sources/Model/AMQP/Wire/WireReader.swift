@@ -7,7 +7,7 @@ public enum WireError: Error, Equatable, Sendable {
     case truncated
     /// A value that the protocol does not allow here, or extra bytes after the last value.
     case malformed
-    /// A short string that is not UTF-8, where the protocol wants text (AMQP 0-9-1 §4.2.5.3).
+    /// A short string is not valid UTF-8, although the protocol requires text here (AMQP 0-9-1 §4.2.5.3).
     case notText
     /// A method that AMQP 0-9-1 does not have.
     case unknownMethod
@@ -65,7 +65,7 @@ public struct WireReader {
     /// - Throws: `truncated` if the bytes end too early, and `notText` if they are not UTF-8.
     public mutating func readShortString() throws(WireError) -> String {
         let bytes = try readShortBytes()
-        // Names are nearly always ASCII, which needs no validation; that is four times as fast.
+        // Fast path: names are nearly always ASCII, and skipping UTF-8 validation for them is four times as fast.
         if bytes.allSatisfy({ $0 < 0x80 }) { return String(decoding: bytes, as: UTF8.self) }
         guard let text = String(validating: bytes, as: UTF8.self) else { throw .notText }
         return text

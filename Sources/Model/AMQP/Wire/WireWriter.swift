@@ -40,7 +40,7 @@ public struct WireWriter: ~Copyable {
         used = newCount
     }
 
-    /// Gives memory above `limit` bytes back to the system; the written bytes are kept.
+    /// Reduces the capacity to `limit` bytes. Does nothing if the written bytes would not fit.
     public mutating func shrink(to limit: Int) {
         guard capacity > limit, count <= limit, limit > 0 else { return }
         replace(capacity: limit)

@@ -72,11 +72,11 @@ package struct ExchangeSettings: Hashable, Sendable {
     package var type: String
     /// Whether its definition survives a restart.
     package var durable: Bool
-    /// Whether it is deleted with its last binding.
+    /// Whether the exchange is deleted when its last binding is removed.
     package var autoDelete: Bool
     /// Whether only other exchanges may publish to it.
     package var `internal`: Bool
-    /// Its arguments, `alternate-exchange` among them.
+    /// The exchange's optional arguments, such as `alternate-exchange`.
     package var arguments: [String: JSONValue]
 
     /// Creates the settings of an exchange, which is durable by default.
@@ -96,9 +96,9 @@ package struct ExchangeSettings: Hashable, Sendable {
 package struct QueueSettings: Hashable, Sendable {
     /// Whether its definition survives a restart.
     package var durable: Bool
-    /// Whether it is deleted with its last consumer.
+    /// Whether the queue is deleted when its last consumer leaves.
     package var autoDelete: Bool
-    /// Its arguments, `x-queue-type` among them.
+    /// The queue's optional arguments, such as `x-queue-type`.
     package var arguments: [String: JSONValue]
     /// The node on which to declare the queue, as if the client were connected there; `nil` for the endpoint's node.
     package var node: String?

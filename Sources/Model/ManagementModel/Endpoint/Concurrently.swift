@@ -1,5 +1,5 @@
 /// Makes two requests concurrently.
-/// - Throws: The error of the first, or else that of the second.
+/// - Throws: The error of the request that failed. If both fail, the error of `first`.
 package func concurrently<First: Sendable, Second: Sendable>(
     _ first: @Sendable () async throws(EndpointError) -> First,
     and second: @escaping @Sendable () async throws(EndpointError) -> Second

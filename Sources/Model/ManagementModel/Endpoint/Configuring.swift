@@ -37,14 +37,15 @@ package protocol Configuring: Sendable {
     func add(_ definitions: BrokerDefinitions, vhost: String?) async throws(EndpointError)
 }
 
-/// For a broker without plugins, whose only parameters are limits and operator policies.
+/// Default implementations for a broker without plugins, whose only parameters are limits and operator policies.
 extension Configuring {
     /// The limits of vhosts and the operator policies, in the form of parameters.
     package func runtimeParameters(vhost: String?) async throws(EndpointError) -> [ParameterInfo] {
         try await settings([.vhostLimit, .operatorPolicy], vhost: vhost, name: nil).parameters
     }
 
-    /// Stores the settings that the parameter stands for, and removes those that only its old value had.
+    /// Converts the parameter to ``Setting`` values and stores them. Removes the settings that were in the parameter's
+    /// old value but are not in the new one.
     package func setRuntimeParameter(_ parameter: ParameterInfo, vhost: String) async throws(EndpointError) {
         let new = try parameter.settings(in: vhost)
         let old = try await settingIDs(component: parameter.component, ObjectID(vhost: vhost, name: parameter.name))
@@ -64,14 +65,14 @@ extension Configuring {
     }
 }
 
-/// An endpoint that a server offers to the broker's users, each with their own rights.
+/// An endpoint that the management API server can restrict to the rights of the user who makes a request.
 package protocol Authorizing: Sendable {
     /// The account against which the server authenticates a user; nil if there is no such user.
     func account(of user: String) async throws(EndpointError) -> Account?
 
-    /// The same endpoint for one user. Its lists hold only what that user may see, and it throws
-    /// ``EndpointError/forbidden(_:tagNeeded:)`` for an operation that the user's permissions do not allow. The server
-    /// must check the user's tags.
+    /// Returns this endpoint, restricted to the rights of one user. Its lists hold only what that user may see, and it
+    /// throws ``EndpointError/forbidden(_:tagNeeded:)`` for an operation that the user's permissions do not allow. It
+    /// does not check the tags that an operation requires; the server must do that.
     func acting(as account: Account) -> Self
 }
 
@@ -82,7 +83,7 @@ package struct Account: Hashable, Sendable {
     private let tags: EndpointUser
     private let permitted: Set<ExactName>
 
-    /// A user who has permissions in these vhosts.
+    /// Creates an account. `vhosts` are the vhosts in which the user has permissions.
     package init(_ user: UserInfo, vhosts: Set<ExactName>) {
         self.user = user
         tags = EndpointUser(name: user.name, tags: Set(user.tags.compactMap(EndpointUser.Tag.init)))

@@ -1,6 +1,7 @@
 /// Which settings a broker has, as observed on RabbitMQ 3.10.8 and 4.3.6 and on LavinMQ 2.9.1.
 extension EndpointCapabilities {
-    /// Whether routing keys can be restricted for a user. LavinMQ has only permissions for names.
+    /// Whether the broker has topic permissions, which restrict a user's routing keys. LavinMQ has permissions only for
+    /// the names of queues and exchanges.
     package var hasTopicPermissions: Bool { product != .lavinMQ }
 
     /// Whether the connections and channels of a user can be limited. LavinMQ limits only vhosts.
@@ -15,9 +16,10 @@ extension EndpointCapabilities {
         }
     }
 
-    /// Whether the description and the tags of an existing vhost can be changed. LavinMQ answers 204 and keeps them.
+    /// Whether the description and the tags of an existing vhost can be changed. LavinMQ reports success (204) but
+    /// keeps the old values.
     package var changesVhostDescriptions: Bool { product != .lavinMQ }
 
-    /// The name that permissions must match for the default exchange. LavinMQ matches its real name, which is empty.
+    /// The name that the default exchange has in permission checks. LavinMQ uses its real name, which is empty.
     package var defaultExchangeInPermissions: String { product == .lavinMQ ? "" : "amq.default" }
 }

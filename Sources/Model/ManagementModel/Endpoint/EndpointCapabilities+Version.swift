@@ -3,7 +3,7 @@ extension EndpointCapabilities {
     /// The product and its version for display: "RabbitMQ 4.3.6".
     package var productTitle: String { version.isEmpty ? product.name : "\(product.name) \(version)" }
 
-    /// Whether the version is this one or a later one. An unknown version counts as 0.0.
+    /// Whether the broker's version is `major.minor` or later. An unknown version counts as 0.0.
     package func isAtLeast(_ major: Int, _ minor: Int) -> Bool {
         let parts = version.split(separator: ".").prefix(2).map { Int($0) ?? 0 }
         return (parts.first ?? 0, parts.count > 1 ? parts[1] : 0) >= (major, minor)
@@ -24,7 +24,7 @@ extension EndpointCapabilities {
     /// Whether the sessions and links of AMQP 1.0 clients can be listed: RabbitMQ since 4.1.
     package var listsSessions: Bool { product == .rabbitMQ && isAtLeast(4, 1) }
 
-    /// Whether it can have shovels and federation links. RabbitMQ needs plugins for them.
+    /// Whether the broker can have shovels and federation links. RabbitMQ needs plugins for them.
     package var forwardsMessages: Bool { product == .rabbitMQ || product == .lavinMQ }
 
     /// The tag that a user needs to list shovels.
@@ -45,7 +45,7 @@ extension EndpointCapabilities {
         }
     }
 
-    /// What a policy can apply to. RabbitMQ distinguishes the types of queues since 3.13.
+    /// The values that a policy's `apply-to` accepts. RabbitMQ has a value for each queue type since 3.13.
     package var policyTargets: [String] {
         let kinds = ["queues", "exchanges", "all"]
         let types = ["classic_queues", "quorum_queues"]

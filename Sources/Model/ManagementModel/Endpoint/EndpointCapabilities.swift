@@ -29,9 +29,9 @@ package struct EndpointCapabilities: Hashable, Sendable {
     /// How often the broker updates its statistics. Polling more often shows nothing new.
     /// RabbitMQ collects every 5 s (`collect_statistics_interval`).
     package var statisticsInterval: Duration
-    /// The largest page `queues` may ask for.
+    /// The largest page size that ``Inspecting/queues(_:)`` accepts.
     package var maximumPageSize: Int
-    /// Whether `queues` sorts and filters the whole list itself.
+    /// Whether ``Inspecting/queues(_:)`` sorts and filters the whole list before it cuts out a page.
     package var sortsAndFilters: Bool
     /// Whether a queue list without statistics can be asked for
     /// (`disable_stats` and `enable_queue_totals`, RabbitMQ 3.10 and later).
@@ -39,23 +39,23 @@ package struct EndpointCapabilities: Hashable, Sendable {
     /// The number of queues when the capabilities were read; `nil` if the endpoint cannot count them all at once
     /// (``QueueCounting``).
     package var countableQueues: Int?
-    /// Whether it keeps samples of its figures (``HistoryKeeping``).
+    /// Whether the broker keeps past samples of its statistics (``HistoryKeeping``).
     package var keepsHistory = false
-    /// Whether `nodes` lists the whole cluster; LavinMQ names the answering node only.
+    /// Whether ``Inspecting/nodes()`` lists the whole cluster. LavinMQ lists only the node that answers.
     package var listsAllNodes: Bool
     /// Whether a purge reports how many messages it removed.
     package var purgeCounts: Bool
-    /// Whether it has policies (``Administering/setPolicy(_:)``).
+    /// Whether the broker supports policies (``Administering/setPolicy(_:)``).
     package var hasPolicies: Bool
     /// Whether faults can be injected into its nodes and links (``FaultInjecting``).
     package var injectsFaults: Bool
-    /// Whether it records what happens to its cluster (``TimelineRecording``).
+    /// Whether the broker records what happens to its cluster (``TimelineRecording``).
     package var recordsTimeline: Bool
     /// The console's user; `nil` if the broker does not report it, and for the embedded broker, which allows
     /// everything.
     package var user: EndpointUser?
 
-    /// The most items RabbitMQ puts on a page (`pagination` in its HTTP API help).
+    /// RabbitMQ's maximum page size (`pagination` in its HTTP API help).
     package static let largestPage = 500
 
     /// The capabilities of the engine in this process.

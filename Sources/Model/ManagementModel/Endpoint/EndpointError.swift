@@ -1,13 +1,13 @@
-/// Why an endpoint did not do what it was asked: what happened, to what, and what to do.
+/// Why a request to an endpoint failed. Each error says what happened, to which object, and what the user can do.
 ///
 /// No case ever carries credentials: addresses are given without userinfo, resources by kind and name.
 package indirect enum EndpointError: Error, Hashable, Sendable {
-    /// No connection: nothing listens, the name is unknown, or the connection broke. With `atProxy` the proxy has
-    /// failed, and the reason ends with its own advice.
+    /// No connection: nothing listens, the name is unknown, or the connection broke. If `atProxy` is true, the failure
+    /// was at the proxy, and `reason` already includes advice for the user.
     case unreachable(_ address: String, reason: UnreachableReason, atProxy: Bool = false)
-    /// A server answers at the address, but it is no management API; the reason says what it answered.
+    /// A server answers at the address, but it is not a management API. `reason` describes its reply.
     case noManagement(_ address: String, reason: String)
-    /// No complete reply in time. Whether a change happened is not known.
+    /// No complete reply in time. If the request was for a change, the change may or may not have been made.
     case timedOut(_ address: String, after: Duration)
     /// The user, password or token is not accepted (401).
     case unauthorized(_ address: String)
@@ -15,14 +15,14 @@ package indirect enum EndpointError: Error, Hashable, Sendable {
     case forbidden(_ resource: String, tagNeeded: String?)
     /// The object does not exist, or RabbitMQ hides it from this user (404, since 4.3).
     case notFound(_ resource: String)
-    /// The broker refuses: other settings exist already, the queue is not empty … (400, 405, 409, 412),
-    /// with the broker's own reason.
+    /// The broker refused the request (400, 405, 409, 412), for example because the object exists with other settings
+    /// or the queue is not empty. `reason` is the broker's own text.
     case refused(_ resource: String, reason: String)
     /// The broker at this host reports no AMQP listener that may be used. The reason says what to do.
     case noUsableListener(host: String, reason: String)
     /// The operation did not begin, and nothing was changed.
     case notBegun(_ what: String, reason: String)
-    /// Too many requests (429); wait this long where the broker says so.
+    /// Too many requests (429). `retryAfter` is how long to wait, if the broker says so.
     case throttled(retryAfter: Duration?)
     /// The broker failed (5xx) or answered with an unexpected status.
     case server(status: Int, reason: String)
@@ -30,13 +30,13 @@ package indirect enum EndpointError: Error, Hashable, Sendable {
     case malformed(_ what: String)
     /// The caller gave up waiting.
     case cancelled
-    /// The console plays a recording, which lacks this.
+    /// The console is playing a recording that does not contain the requested data.
     case notRecorded
 }
 
 extension EndpointError {
-    /// Whether the broker itself has not answered: there was no connection, no reply in time, or a proxy answered in its
-    /// place (502 to 504, RFC 9110 §15.6), or the node of a Warren is paused (503). Another node may answer.
+    /// Whether the request got no answer from the broker itself, so that it is worth trying another node. This covers a
+    /// failed connection, a timeout, an error from a proxy (502 to 504, RFC 9110 §15.6) and a paused Warren node (503).
     package var isUnanswered: Bool {
         switch self {
         case .unreachable, .timedOut, .server(502...504, _): true
@@ -44,7 +44,7 @@ extension EndpointError {
         }
     }
 
-    /// Whether a change that ends with this error may have been made, or may still be.
+    /// Whether a requested change may have been made despite this error, or may still be made later.
     package var leavesResultUnknown: Bool {
         switch self {
         case .timedOut, .cancelled, .malformed, .server(500..., _), .unreachable(_, .connectionClosed, _): true
@@ -92,7 +92,7 @@ extension EndpointError: CustomStringConvertible {
                 "the broker requires a wait of \(wait.secondsText) s before the next request"
             case .throttled(nil):
                 "the broker is limiting requests; raise the refresh interval"
-            // No broker sends these (RFC 9110 §15.6.3, §15.6.5).
+            // Only a proxy sends 502 or 504, never a broker (RFC 9110 §15.6.3, §15.6.5).
             case .server(let status, _) where status == 502 || status == 504:
                 "a proxy in front of the broker answered with status \(status); check that the proxy can reach the broker"
             case .server(300..<400, let reason):
@@ -109,7 +109,7 @@ extension EndpointError: CustomStringConvertible {
         return String(text.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : Character($0) })
     }
 
-    /// The sentence without "… did not begin", for a caller that names the operation itself.
+    /// The ``message`` without "… did not begin", for a caller that names the operation itself.
     package var reason: String { if case .notBegun(_, let reason) = self { reason } else { message } }
 
     /// The same sentence as ``message``.

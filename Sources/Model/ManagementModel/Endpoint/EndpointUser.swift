@@ -3,7 +3,7 @@ package struct EndpointUser: Hashable, Sendable {
     /// What a user is allowed to do over the management API
     /// (https://www.rabbitmq.com/docs/management#permissions).
     package enum Tag: String, Hashable, Sendable, CaseIterable {
-        /// Sees and changes the virtual hosts it has permissions for, and its own connections.
+        /// The user can see and change the vhosts in which they have permissions, and their own connections.
         case management
         /// Can also set policies.
         case policymaker
@@ -16,8 +16,8 @@ package struct EndpointUser: Hashable, Sendable {
     package var name: String
     /// Its tags, without those that Warren does not know.
     package var tags: Set<Tag>
-    /// Whether it has the tag `impersonator`, and so may publish with the `user-id` of any user. No other tag includes
-    /// that (https://www.rabbitmq.com/docs/validated-user-id).
+    /// Whether the user has the tag `impersonator`, and so may publish with the `user-id` of any user. No other tag
+    /// includes that (https://www.rabbitmq.com/docs/validated-user-id).
     package private(set) var isImpersonator = false
 
     package init(name: String, tags: Set<Tag>) {
@@ -36,7 +36,7 @@ package struct EndpointUser: Hashable, Sendable {
 extension EndpointUser: Decodable {
     private enum CodingKeys: String, CodingKey { case name, tags }
 
-    /// Reads the reply: the tags are a list, or one text with commas (RabbitMQ before 3.9, LavinMQ).
+    /// Decodes the reply. The tags are an array, or a comma-separated string (RabbitMQ before 3.9, LavinMQ).
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         name = try container.decode(String.self, forKey: .name)

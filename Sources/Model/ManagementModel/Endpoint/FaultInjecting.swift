@@ -72,7 +72,7 @@ package struct FaultState: Hashable, Sendable, Codable {
 
     /// A link between two nodes and its faults.
     package struct Link: Hashable, Sendable, Codable {
-        /// The names at its ends, in the order of the nodes.
+        /// The names of the two nodes that the link connects, in the order of ``FaultState/nodes``.
         package var between: [String]
         package var isCut: Bool
         /// Extra delay on the link, milliseconds; 0 at full speed.
@@ -91,7 +91,7 @@ package struct FaultState: Hashable, Sendable, Codable {
         }
     }
 
-    /// All nodes in their order.
+    /// All nodes, in the cluster's order.
     package var nodes: [Node]
     /// All links, in the order of the nodes at their ends.
     package var links: [Link]

@@ -1,4 +1,4 @@
-/// An endpoint whose broker keeps samples of its figures (``EndpointCapabilities/keepsHistory``).
+/// An endpoint whose broker keeps past samples of its statistics (``EndpointCapabilities/keepsHistory``).
 package protocol HistoryKeeping: Sendable {
     /// The samples of about the last minute, oldest first; empty if the broker has none.
     /// - Throws: ``EndpointError/notFound(_:)`` if there is no such object.
@@ -17,7 +17,7 @@ package enum ChartSubject: Hashable, Sendable {
     case channel(String)
     /// A node, by its name.
     case node(String)
-    /// The last hour of a queue. The other subjects, except the overview, cover a minute.
+    /// A queue whose charts cover the last hour. All other subjects, except the overview, cover the last minute.
     case queueHour(QueueID)
 
     /// The queue that the charts are about; nil for any other kind of object.
@@ -63,7 +63,7 @@ package struct KeptSample: Hashable, Sendable {
         case sent = "send_oct"
     }
 
-    /// How long before the answer the sample was taken.
+    /// How old the sample was when the broker replied.
     package var age: Duration
     /// The figures that the broker recorded at that moment.
     package var figures: [Figure: Double]

@@ -1,4 +1,4 @@
-/// An endpoint that shows a broker's state: the embedded broker, a remote management API, or a scripted one in tests.
+/// An endpoint that shows a broker's state: the embedded broker, a remote management API, or a test double.
 ///
 /// Every call may take as long as the endpoint's own time limits allow, and throws an ``EndpointError``.
 package protocol Inspecting: Sendable {
@@ -15,7 +15,8 @@ package protocol Inspecting: Sendable {
     func nodes() async throws(EndpointError) -> [NodeInfo]
 
     /// One page of the queues. A page past the end is empty.
-    /// - Throws: ``EndpointError/refused(_:reason:)`` if the broker rejects such a page instead.
+    /// - Throws: ``EndpointError/refused(_:reason:)`` if the broker rejects a page past the end instead of returning an
+    ///   empty one.
     func queues(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo>
 
     /// One queue with its consumers.
@@ -40,10 +41,10 @@ package protocol Inspecting: Sendable {
     /// The consumers of a vhost, or of all that the user may see.
     func consumers(vhost: String?) async throws(EndpointError) -> [ConsumerInfo]
 
-    /// The vhosts that the user may see, by name.
+    /// The vhosts that the user may see, sorted by name.
     func vhosts() async throws(EndpointError) -> [VhostInfo]
 
-    /// The policies of a vhost, or of all that the user may see, by vhost and name.
+    /// The policies of a vhost, or of all that the user may see, sorted by vhost and name.
     /// - Throws: ``EndpointError/notFound(_:)`` if the vhost does not exist.
     func policies(vhost: String?) async throws(EndpointError) -> [PolicyInfo]
 
@@ -56,11 +57,13 @@ package protocol Inspecting: Sendable {
     /// The settings of every queue that the user may see.
     func queueOutlines() async throws(EndpointError) -> [QueueOutline]
 
-    /// The counts of every queue that the user may see, from the management API. ``QueueCounting`` is cheaper where it works.
+    /// The counts of every queue that the user may see, from the management API. ``QueueCounting`` is cheaper where it
+    /// works.
     func queueCounts() async throws(EndpointError) -> [QueueCounts.Entry]
 
-    /// The queues that hold messages, each with only its name, its message count and their size. It complements
-    /// ``everyQueue(vhost:)``, and the reply is a tenth of the size of the full statistics.
+    /// The queues that hold messages, each with only its name, its message count and the size of its messages. This
+    /// supplies the figures that ``everyQueue(vhost:)`` lacks, in a reply that is a tenth of the size of the full
+    /// statistics.
     func queueContents(vhost: String?) async throws(EndpointError) -> [QueueInfo]
 }
 
@@ -73,7 +76,7 @@ extension Inspecting {
         try await everyQueue(vhost: vhost, withStatistics: false)
     }
 
-    /// Every queue, page by page. With statistics, 10,000 queues take RabbitMQ about 10 s.
+    /// Reads every queue, page by page. With statistics, RabbitMQ needs about 10 s for 10,000 queues.
     package func everyQueue(vhost: String?, withStatistics: Bool) async throws(EndpointError) -> [QueueInfo] {
         var queues: [QueueInfo] = []
         var request = QueuePageRequest(
@@ -94,7 +97,7 @@ extension Inspecting {
     /// Reads whole queues. This is the default for endpoints that cannot leave fields out.
     package func queueCounts() async throws(EndpointError) -> [QueueCounts.Entry] { try await queueCountsByPage() }
 
-    /// The counts of all queues from their pages, of which only one is in memory at a time.
+    /// Reads the counts of all queues page by page, keeping only one page of full queues in memory at a time.
     package func queueCountsByPage() async throws(EndpointError) -> [QueueCounts.Entry] {
         try await everyPage(in: nil) { request throws(EndpointError) in
             let page = try await queues(
@@ -119,8 +122,8 @@ extension Inspecting {
         try await everyPage(in: vhost, exchanges)
     }
 
-    /// Finds one queue in the list of queues. Unlike ``queue(vhost:name:)``, this works for a name that no URL can
-    /// address, and can skip the statistics, which lag by seconds.
+    /// Finds one queue in the list of queues. Unlike ``queue(vhost:name:)``, this works for a name that cannot be part
+    /// of a URL, and it can skip the statistics, which lag by seconds.
     /// - Throws: ``EndpointError/notFound(_:)`` if it does not exist.
     package func listedQueue(_ id: QueueID, withStatistics: Bool) async throws(EndpointError) -> QueueInfo {
         var request = QueuePageRequest(
@@ -137,8 +140,8 @@ extension Inspecting {
         }
     }
 
-    /// Checks that a classic queue is empty before it is deleted. The broker's own `if-empty` counts only ready
-    /// messages. In a list without statistics, the total of a classic queue is exact.
+    /// Checks that a classic queue is empty before it is deleted, because the broker's own `if-empty` ignores
+    /// unacknowledged messages. This lists the queue without statistics, because only then is its message count exact.
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` if it has ready or unacknowledged messages.
     package func requireNoMessages(in id: QueueID) async throws(EndpointError) {
         let queue = try await listedQueue(id, withStatistics: false)
@@ -168,7 +171,7 @@ extension Inspecting {
         var request = ListRequest(vhost: vhost)
         while true {
             let page = try await list(request)
-            // If the list has become shorter, the endpoint answers with another page.
+            // If the list has shrunk so that this page no longer exists, the endpoint returns a different page.
             guard page.page == request.page else { return found }
             found += page.items
             if page.items.isEmpty || found.count >= page.filteredCount { return found }

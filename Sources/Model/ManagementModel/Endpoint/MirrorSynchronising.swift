@@ -6,6 +6,6 @@ package protocol MirrorSynchronising: Sendable {
     /// Begins to copy the queue's messages to the mirrors that lack them. The queue delivers nothing meanwhile.
     func synchroniseMirrors(vhost: String, queue: String) async throws(EndpointError)
 
-    /// Stops the copying. The mirror that was being filled joins again, empty.
+    /// Stops the copying. The mirror that was being synchronised rejoins without any messages.
     func cancelSynchronisation(vhost: String, queue: String) async throws(EndpointError)
 }

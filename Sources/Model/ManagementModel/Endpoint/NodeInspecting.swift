@@ -6,14 +6,14 @@ package protocol NodeInspecting: Sendable {
     /// Whether the node accepts clients.
     func condition() async throws(EndpointError) -> NodeCondition
 
-    /// The node's figures. Those of its queues and of its clients are read only if they are asked for.
+    /// The node's metrics. Per-queue and per-client metrics are collected only if `ofQueues` or `ofClients` is true.
     func figures(ofQueues: Bool, ofClients: Bool) async throws(EndpointError) -> NodeFigures
 }
 
 /// Whether a node accepts clients.
 package struct NodeCondition: Hashable, Sendable {
     package var name: String
-    /// False while a member of a cluster has no majority or has not caught up, and after a failure of the disk.
+    /// False while a clustered node cannot reach a majority or has not caught up, and after a disk failure.
     package var isServing: Bool
     package var isAtConnectionLimit: Bool
 
@@ -24,8 +24,8 @@ package struct NodeCondition: Hashable, Sendable {
     }
 }
 
-/// The figures of one node. Each queue and each client counts on one node only, so the sum over all nodes is that of the
-/// cluster.
+/// The figures of one node. Each queue and each client is counted on one node only, so adding up all nodes gives the
+/// totals of the cluster.
 package struct NodeFigures: Sendable {
     /// The figures of a queue: a small part of its ``QueueInfo``, and much faster to collect.
     package struct Queue: Sendable {

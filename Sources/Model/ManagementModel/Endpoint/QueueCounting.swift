@@ -23,10 +23,10 @@ package struct QueueCounts: Hashable, Sendable {
         package var total: Int?
         /// Consumers attached, in the same range.
         package var consumers: Int?
-        /// The deliveries to AMQP 0-9-1 clients so far. Only Prometheus has them, from RabbitMQ 4.0 on, and only after
-        /// the first delivery.
+        /// The number of deliveries to AMQP 0-9-1 clients so far. Prometheus reports it only from RabbitMQ 4.0 on, and
+        /// only after the first delivery.
         package var delivered: Int?
-        /// Those of ``delivered`` that were acknowledged or needed no acknowledgement.
+        /// How many of the ``delivered`` messages were acknowledged or needed no acknowledgement.
         package var settled: Int?
 
         /// A queue with the figures that are known.
@@ -66,18 +66,20 @@ package struct QueueCounts: Hashable, Sendable {
 
     /// The maximum number of queues in a census.
     package static let maxSize = 1_000_000
-    /// A larger count is taken as not provided, so that the sum over all queues cannot overflow.
+    /// The largest count that is accepted. A larger one is treated as missing, so that the sum over all queues cannot
+    /// overflow.
     package static let maxCount = 1 << 40
-    /// How often the management API is asked for the queues of missing nodes. Their counts may be this much older.
+    /// How often the management API is polled for the queues on ``Missing`` nodes. The counts of those queues may
+    /// therefore be older than the others by this much.
     package static let missingNodesInterval: Duration = .seconds(30)
 
-    /// Each queue once.
+    /// One entry for each queue.
     package var entries: [Entry]
     /// Where the counts come from.
     package var source: Source
     /// The nodes whose metrics could not be read, sorted by name.
     package var missing: [Missing]
-    /// The time that the slowest successful answer took: a measure of the cost for the broker.
+    /// How long the slowest successful request took. It indicates how expensive the counting is for the broker.
     package var replyTime: Duration
 
     package init(entries: [Entry], source: Source, missing: [Missing] = [], replyTime: Duration = .zero) {
@@ -89,7 +91,7 @@ package struct QueueCounts: Hashable, Sendable {
 }
 
 extension QueueCounts.Entry {
-    /// The counts in a queue's statistics.
+    /// Copies the counts from a queue's statistics.
     package init(_ queue: QueueInfo) {
         self.init(
             queue.id, type: queue.type, ready: queue.messagesReady, unacknowledged: queue.messagesUnacknowledged,

@@ -16,7 +16,7 @@ package struct QueuePageRequest: Hashable, Sendable {
     package var matchesBytes = false
     /// Only this vhost; `nil` means all that the user may see.
     package var vhost: String?
-    /// False asks for names, states and depths only, where the endpoint can do so.
+    /// If false, only names, states and message counts are requested, provided that the endpoint supports this.
     package var withStatistics: Bool
 
     /// Creates a request, by default for the first 100 queues in the broker's own order. The page and its size are

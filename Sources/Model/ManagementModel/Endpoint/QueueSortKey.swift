@@ -1,11 +1,11 @@
 /// The parts of a queue that filtering and sorting need. It is a tenth of a ``QueueInfo`` in size, so that an endpoint
-/// can choose a page among very many queues and describe only those on the page.
+/// can sort very many queues cheaply, and then build a ``QueueInfo`` only for those on the requested page.
 @usableFromInline package struct QueueSortKey: Hashable, Sendable {
     package let id: QueueID
     private let number: Double?
     private let text: String?
 
-    /// The key of a queue in a list that is sorted by a field, or not sorted.
+    /// Creates the key for sorting a queue by `field`. Pass nil for an unsorted list.
     package init(_ queue: QueueInfo, by field: QueueSortField?) {
         self.init(queue.id, number: field?.number(of: queue), text: field?.text(of: queue))
     }

@@ -16,6 +16,7 @@ package protocol ReplicaInspecting: Sendable {
     /// Moves the leader to the member on a node.
     func transferLeader(vhost: String, queue: String, to node: String) async throws(EndpointError)
 
-    /// Moves leaders of quorum queues until no node leads many more than another. Returns when the moves have begun.
+    /// Moves leaders of quorum queues until they are spread about evenly over the nodes. Returns when the moves have
+    /// begun.
     func rebalanceLeaders() async throws(EndpointError)
 }

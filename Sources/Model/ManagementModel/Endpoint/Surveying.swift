@@ -15,7 +15,8 @@ package protocol Surveying: Sendable {
     /// The samples of a virtual host's last ten minutes.
     func past(ofVhost name: String) async throws(EndpointError) -> KeptCounters
 
-    /// The samples of a node's memory, free disk space and file descriptors. Those from before its start are 0.
+    /// The samples of a node's memory, free disk space and file descriptors. Samples from before the node started are
+    /// 0.
     func past(ofNode name: String) async throws(EndpointError) -> KeptCounters
 
     /// The size of a node's write-ahead log; nil without the node's Prometheus metrics, and before RabbitMQ 4.3.
@@ -24,15 +25,16 @@ package protocol Surveying: Sendable {
     /// What a node uses its memory for. This request is expensive on a node with many connections or queues.
     func memoryBreakdown(ofNode name: String) async throws(EndpointError) -> MemoryBreakdown
 
-    /// The certificates of the answering node that expire within some days, or have expired; nil if the broker cannot tell.
+    /// The certificates of the answering node that expire within `days` days, or have expired; nil if the broker cannot
+    /// tell.
     func certificates(expiringWithinDays days: Int) async throws(EndpointError) -> [ExpiringCertificate]?
 
     /// The refused logins of each running node and protocol; nil if the broker does not count them, or the user may not
     /// read them.
     func refusedLogins() async throws(EndpointError) -> [RefusedLogins]?
 
-    /// The connections that a user has now, each with only its name, vhost, user and node. Unlike the list of connections,
-    /// this has those that were opened in the last seconds.
+    /// The connections that a user has now, each with only its name, vhost, user and node. Unlike the general list of
+    /// connections, the result includes those opened in the last few seconds.
     func connections(ofUser name: String) async throws(EndpointError) -> [ConnectionInfo]
 
     /// How many channels a connection has; nil if the broker does not say.
@@ -56,12 +58,13 @@ package protocol Surveying: Sendable {
 package struct KeptCounters: Hashable, Sendable, Codable {
     /// Seconds between two samples.
     package static let step = 10
-    /// How many seconds of samples are requested. For this long, RabbitMQ keeps more than one sample per minute.
+    /// How many seconds of samples are requested. Beyond this age, RabbitMQ keeps at most one sample per minute.
     package static let span = 600
 
-    /// The samples of each figure by its name in the HTTP API, the newest first. Those of one moment have the same index.
+    /// The samples of each metric, keyed by its name in the HTTP API, newest first. Samples that were taken at the same
+    /// time have the same index.
     package var figures: [String: [Int]]
 
-    /// The lists may differ in length.
+    /// The metrics may have different numbers of samples.
     package init(figures: [String: [Int]]) { self.figures = figures }
 }

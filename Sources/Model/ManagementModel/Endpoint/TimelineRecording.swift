@@ -1,5 +1,5 @@
-/// An endpoint that records what happens to its cluster, and the confirms of watched queues, closely enough to see a
-/// failover: Warren's own cluster.
+/// An endpoint that records cluster events and the publisher confirms of watched queues, in enough detail to show a
+/// failover. Warren's own cluster is such an endpoint.
 package protocol TimelineRecording: Sendable {
     /// Chooses the queues whose confirms are recorded, at most ``ClusterTimeline/watchedMax``. This replaces the
     /// previous choice.
@@ -10,22 +10,22 @@ package protocol TimelineRecording: Sendable {
 }
 
 /// The events of a cluster and the confirms of watched queues: the answer to `GET /api/warren/timeline`. Times are
-/// milliseconds on one clock of the cluster, which only goes forward.
+/// milliseconds on a single monotonic clock for the whole cluster.
 package struct ClusterTimeline: Hashable, Sendable, Codable {
     /// The maximum number of watched queues.
     package static let watchedMax = 10
     /// How far back a timeline goes, in seconds.
     package static let secondsMax = 30
-    /// Width of a bucket, milliseconds.
+    /// The length of each interval (bucket) in which confirms are counted, in milliseconds.
     package static let bucketMilliseconds = 10
 
-    /// The time of the answer.
+    /// When this timeline was produced.
     package var now: Double
     /// The wall-clock time at `now`, seconds since 1970.
     package var wallClock: Double
-    /// The nodes in their order.
+    /// All nodes, in the cluster's order.
     package var nodes: [Node]
-    /// The watched queues, in the order they were named.
+    /// The watched queues, in the order in which they were passed to `watch`.
     package var queues: [Queue]
     /// The events, oldest first.
     package var events: [Event]
@@ -72,7 +72,8 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
         package var start: Double
         /// Publishes confirmed to clients in each bucket of 10 ms, whichever node they publish through.
         package var confirms: [Int]
-        /// For a polled queue, when it was last seen without a leader. It may have one by now. Nil for any other queue.
+        /// When a poll last found the queue without a leader; it may have elected one since. Nil if the queue had a
+        /// leader, or if the timeline does not come from polling.
         package var leaderlessAt: Double?
 
         package init(
@@ -124,12 +125,13 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
             /// A mirrored queue continues without a synchronised mirror that is down. Its publishes had waited for that
             /// mirror.
             case mirrorLost = "mirror_lost"
-            /// A console has observed a state, or can no longer observe it. If `notBefore` is nil, it is unknown when
-            /// the state began. If there is no node, the console has lost contact with the whole cluster.
+            /// A polling console has observed a state, or has lost the ability to observe it. If `notBefore` is nil, it
+            /// is unknown when the state began. If there is no node, the console has lost contact with the whole
+            /// cluster.
             case observed
             /// A node has become a member of the cluster, or is no longer one.
             case joined, removed
-            /// The uptime of a node shows a restart that the console has not seen.
+            /// A node's uptime shows that it has restarted, although the console never saw it down.
             case restarted
             /// The sides of a partition have stayed apart after the network came back.
             case split
@@ -140,13 +142,13 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
         /// The earliest time at which it may have happened; nil if `at` is exact.
         package var notBefore: Double?
         package var kind: Kind
-        /// The node it happened to, or that saw it.
+        /// The node that the event happened to, or the node that observed it.
         package var node: String
-        /// The queue's vhost, where it is about a queue.
+        /// The queue's vhost, if the event is about a queue.
         package var vhost: String?
         /// The queue's name.
         package var queue: String?
-        /// The term, where it is about a leader.
+        /// The leader's term, if the event is about a leader.
         package var term: Int?
         /// The state of the node after the event, as a console has judged it.
         package var state: NodeState?
@@ -186,7 +188,7 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
     package struct Clients: Hashable, Sendable, Codable {
         /// Publishes that were confirmed.
         package var confirmed: Int
-        /// Confirmed messages that no consumer received, although they are due.
+        /// Confirmed messages that should have reached a consumer by now, but have not.
         package var lost: Int
         /// Messages received more than once without being marked as redelivered.
         package var duplicated: Int

@@ -28,7 +28,7 @@ package enum UnreachableReason: Hashable, Sendable {
 }
 
 extension UnreachableReason: ExpressibleByStringInterpolation {
-    /// Makes ``other(_:)``, whatever the text says.
+    /// Always creates ``other(_:)``, even if the text describes one of the other cases.
     package init(stringLiteral text: String) { self = .other(text) }
 }
 

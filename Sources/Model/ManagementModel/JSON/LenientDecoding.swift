@@ -31,7 +31,7 @@ extension KeyedDecodingContainer {
         text(key).flatMap { ["undefined", "unknown", "none"].contains($0) ? nil : $0 }
     }
 
-    /// The arguments under `key`; none where the broker gives `[]`, `null` or nothing.
+    /// The JSON object under `key`, such as a queue's arguments; empty if the broker gives `[]`, `null` or nothing.
     func table(_ key: Key) -> [String: JSONValue] {
         lenient(key) ?? [:]
     }

@@ -13,15 +13,15 @@ package struct Measured: Hashable, Sendable {
     }
 
     /// Adds two measurements, ignoring a missing one. The sum has a rate only if both parts have one, because the rate
-    /// of one part would be mistaken for the whole. A count of 0 needs no rate.
+    /// of one part would be mistaken for the whole. A part whose count is 0 may lack a rate.
     package static func sum(_ one: Measured?, _ other: Measured?) -> Measured? {
         guard let one, let other else { return one ?? other }
         let parts = [one, other].filter { $0.rate != nil || $0.value != 0 }
         let rates = parts.compactMap(\.rate)
-        let isWhole = !rates.isEmpty && rates.count == parts.count
-        // Another broker may report any number.
+        let hasAllRates = !rates.isEmpty && rates.count == parts.count
+        // A remote broker may report any number, so the sum must not trap on overflow.
         let (value, isTooLarge) = one.value.addingReportingOverflow(other.value)
-        return Measured(isTooLarge ? .max : value, rate: isWhole ? rates.reduce(0, +) : nil)
+        return Measured(isTooLarge ? .max : value, rate: hasAllRates ? rates.reduce(0, +) : nil)
     }
 }
 
@@ -34,7 +34,7 @@ package struct RateDetails: Hashable, Sendable, Codable {
 }
 
 extension KeyedDecodingContainer where Key == FieldName {
-    /// The pair `name` and `name_details`.
+    /// Decodes a value from the field `name`, and its rate from `name_details`.
     func measured(_ name: String) -> Measured? {
         guard let value = count(FieldName(name)) else { return nil }
         let details: RateDetails? = lenient(FieldName(name + "_details"))

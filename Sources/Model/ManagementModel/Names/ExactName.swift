@@ -1,8 +1,8 @@
 /// The name of a vhost, a user, a queue, an exchange or a policy, compared by its bytes.
 ///
-/// Swift calls two strings equal if they look alike: "é" as one character, and as "e" with an accent. For a broker these
-/// are two names. So compare names as `a.exact == b.exact`, make this type the key of a dictionary or a set, and wrap the
-/// names in a `Hashable` type with `@ExactName`. A comparison with `exact` on only one side does not compile.
+/// Swift calls two strings equal if they look alike: "é" as one character, and as "e" with an accent. For a broker
+/// these are two names. So compare names as `a.exact == b.exact`, make this type the key of a dictionary or a set, and
+/// wrap the names in a `Hashable` type with `@ExactName`. A comparison with `exact` on only one side does not compile.
 @propertyWrapper
 package struct ExactName: Hashable, Comparable, Sendable, ExpressibleByStringLiteral {
     /// The name as text.
@@ -18,7 +18,7 @@ package struct ExactName: Hashable, Comparable, Sendable, ExpressibleByStringLit
     package static func == (left: ExactName, right: ExactName) -> Bool {
         var left = left.wrappedValue
         var right = right.wrappedValue
-        // Routing compares names for each message, and a string's own view of its bytes is slower.
+        // Routing compares names for every message, so this uses `withUTF8`, which is faster than the `utf8` view.
         return left.withUTF8 { left in right.withUTF8 { left.count == $0.count && left.elementsEqual($0) } }
     }
 
@@ -33,7 +33,8 @@ package struct ExactName: Hashable, Comparable, Sendable, ExpressibleByStringLit
     package func hash(into hasher: inout Hasher) {
         var text = wrappedValue
         text.withUTF8 { hasher.combine(bytes: UnsafeRawBufferPointer($0)) }
-        // Ends the name, so that "a" and "bc" differ from "ab" and "c". UTF-8 has no such byte.
+        // Add a terminator, so that the pair ("a", "bc") hashes differently from ("ab", "c"). The byte 0xFF never
+        // occurs in UTF-8.
         hasher.combine(UInt8.max)
     }
 }
@@ -49,7 +50,7 @@ extension Optional<String> {
 }
 
 extension Sequence<String> {
-    /// Whether one of the names has the same bytes.
+    /// Whether the sequence contains `name`, compared byte for byte.
     package func contains(name: String) -> Bool { contains { $0.exact == name.exact } }
 
     /// The names sorted, without duplicates.

@@ -1,7 +1,7 @@
 import WarrenPattern
 
-/// A regular expression that filters a list by name, as RabbitMQ's `use_regex` does: it matches anywhere in the name, and
-/// ignores case. Its cost is bounded, so it may come from the network.
+/// A regular expression that filters a list by name, as RabbitMQ's `use_regex` does: it matches anywhere in the name,
+/// and ignores case. Its cost is bounded, so it is safe to accept an expression from the network.
 package struct NameExpression: Sendable {
     private let pattern: Pattern
 
@@ -16,7 +16,7 @@ package struct NameExpression: Sendable {
     }
 
     /// The items whose names match.
-    /// - Throws: ``EndpointError/refused(_:reason:)`` if the expression reaches the limit of matching.
+    /// - Throws: ``EndpointError/refused(_:reason:)`` if matching exceeds its limit on the number of steps.
     package func filter<Item>(_ items: [Item], name: (Item) -> String) throws(EndpointError) -> [Item] {
         var budget = Pattern.Budget()
         var matching = [Item]()

@@ -3,7 +3,8 @@ extension QueuePageRequest {
     ///
     /// Filters as RabbitMQ does: the name contains the text, or matches the expression anywhere, ignoring case. A page
     /// past the end is empty.
-    /// - Throws: ``EndpointError/refused(_:reason:)`` if the expression is invalid, or reaches the limit of matching.
+    /// - Throws: ``EndpointError/refused(_:reason:)`` if the expression is invalid, or if matching exceeds its limit on
+    ///   the number of steps.
     package func page(of queues: [QueueInfo]) throws(EndpointError) -> Page<QueueInfo> {
         let chosen = try positions(among: queues.map { QueueSortKey($0, by: sort) })
         return chosen.replacingItems(by: chosen.items.map { queues[$0] })
@@ -38,7 +39,7 @@ extension [Int] {
     /// Partitioning stops when the part that is left to sort is at most this many times the wanted range.
     private static var sortedPartFactor: Int { 4 }
 
-    /// Puts into a range the elements that a whole sort would put there, in their order (quickselect).
+    /// Sorts just enough that the positions in `wanted` hold the same elements as after a full sort (quickselect).
     fileprivate mutating func sort(only wanted: Range<Int>, by isBefore: (Int, Int) -> Bool) {
         guard !wanted.isEmpty else { return }
         var part = indices

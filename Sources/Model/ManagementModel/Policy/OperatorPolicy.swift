@@ -1,6 +1,7 @@
 /// How an operator policy limits a queue's own policy (RabbitMQ, "Policies": operator policies).
 package enum OperatorPolicy {
-    /// Whether the operator policy's value of a setting wins. Pass nil for a value that is missing or not an integer.
+    /// Whether the operator policy's value (`limit`) overrides the value from the queue's own policy (`own`). Pass nil
+    /// for a value that is missing or not an integer.
     package static func overrides(_ setting: String, own: Int?, with limit: Int?) -> Bool {
         // A negative number means no limit.
         guard let own, own >= 0, let limit else { return true }

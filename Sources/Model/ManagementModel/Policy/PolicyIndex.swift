@@ -2,8 +2,8 @@ import WarrenPattern
 
 /// The policies that a broker lists: which of them apply to an object, and the settings that result.
 ///
-/// Read the queues without statistics. With statistics, RabbitMQ reports a queue's former policy for seconds
-/// (findings/queue-reports-its-old-policy.sh).
+/// Pass in queues that were listed without statistics, because with statistics RabbitMQ keeps reporting a queue's
+/// former policy for several seconds (findings/queue-reports-its-old-policy.sh).
 package final class PolicyIndex {
     private struct Group: Hashable {
         @ExactName var vhost: String
@@ -14,8 +14,8 @@ package final class PolicyIndex {
     package let ordinary: [ExactName: [PolicyInfo]]
     /// The highest priority in each vhost, without operator policies.
     package let topPriority: [ExactName: Int]
-    /// The policies whose patterns are invalid here, or have reached the limit of matching so far. The index leaves them
-    /// out of its answers, so read this list last.
+    /// The policies that the index ignores, because Warren cannot compile their patterns or matching exceeded its step
+    /// limit. Lookups can add to this list, so read it after the last lookup.
     package private(set) var leftOut: [(policy: PolicyInfo, cause: String)] = []
     private let byName: [ObjectID: PolicyInfo]
     private var rankings: [Group: PolicyRanking<PolicyInfo>] = [:]
@@ -27,7 +27,7 @@ package final class PolicyIndex {
         byName = Dictionary(policies.filter { !$0.isOperator }.map { ($0.id, $0) }) { $1 }
         topPriority = ordinary.mapValues { $0.map(\.priority).max() ?? 0 }
         let empty = PolicyRanking<PolicyInfo>(PolicyTable(broker), skipsByPrefix: true)
-        // In this order each policy goes to the end of its ranking.
+        // Insert the highest priority first, so that each insertion is a cheap append to the ranking.
         for policy in policies.sorted(by: { ($1.priority, $0.name) < ($0.priority, $1.name) }) {
             let group = Group(vhost: policy.vhost, isOperator: policy.isOperator)
             guard let error = rankings[group, default: empty].insert(policy, as: policy) else { continue }
@@ -40,7 +40,7 @@ package final class PolicyIndex {
         rankings[Group(vhost: policy.vhost, isOperator: policy.isOperator)]?.remove(policy.name)
     }
 
-    /// The policy that the broker would choose for an object; nil without a subject.
+    /// The policy that the broker would choose for an object; nil if none matches, or if `subject` is nil.
     package func matching(_ id: ObjectID, _ subject: PolicySubject?, isOperator: Bool = false) -> PolicyInfo? {
         guard let subject, let ranking = rankings[Group(vhost: id.vhost, isOperator: isOperator)] else { return nil }
         let (winner, undecided) = ranking.choose(for: id.name, subject, budget: &budget)
@@ -48,7 +48,7 @@ package final class PolicyIndex {
         return winner
     }
 
-    /// The settings of the policy that the broker names for an object.
+    /// The settings of the policy with this name; empty if `policy` is nil or unknown.
     package func definition(_ policy: String?, in vhost: String) -> [String: JSONValue] {
         policy.flatMap { byName[ObjectID(vhost: vhost, name: $0)] }?.definition ?? [:]
     }
@@ -59,13 +59,13 @@ package final class PolicyIndex {
         queue.effectivePolicyDefinition ?? definition(of: queue, whosePolicyIs: queue.policy)
     }
 
-    /// Like ``definition(of:)``, but assumes that every operator policy that was left out applies to the queue too.
+    /// Like ``definition(of:)``, but assumes that every operator policy in ``leftOut`` applies to the queue too.
     package func strictestDefinition(of queue: QueueInfo) -> [String: JSONValue] {
-        let known = definition(of: queue)
-        guard queue.effectivePolicyDefinition == nil else { return known }
+        let knownSettings = definition(of: queue)
+        guard queue.effectivePolicyDefinition == nil else { return knownSettings }
         return leftOut.map(\.policy)
             .filter { $0.isOperator && $0.vhost.exact == queue.vhost.exact && $0.targets(queue.type ?? .classic) }
-            .reduce(known) { OperatorPolicy.merge($1.definition, into: $0) }
+            .reduce(knownSettings) { OperatorPolicy.merge($1.definition, into: $0) }
     }
 
     /// The policy that a broker with these policies would choose for a queue, and the settings that would then apply.
@@ -74,7 +74,7 @@ package final class PolicyIndex {
         return (policy, definition(of: queue, whosePolicyIs: policy))
     }
 
-    /// The alternate exchange: that of the argument, or else that of the policy.
+    /// The alternate exchange from the exchange's arguments, or else from its policy.
     package func alternate(of exchange: ExchangeInfo) -> String? {
         exchange.alternateExchange ?? definition(exchange.policy, in: exchange.vhost)["alternate-exchange"]?.stringValue
     }

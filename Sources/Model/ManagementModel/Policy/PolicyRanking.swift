@@ -1,7 +1,7 @@
 package import WarrenPattern
 
 /// The place of a policy among others: the highest priority comes first. RabbitMQ does not define which of two equal
-/// priorities wins; here the first name does.
+/// priorities wins; here the name that sorts first wins.
 package struct PolicyRank: Comparable, Sendable {
     let name: String
     let priority: Int
@@ -26,7 +26,8 @@ package struct PolicyRanking<Value> {
     private struct Entry {
         let value: Value
         let rank: PolicyRank
-        /// A broker may hold a pattern that only another release of PCRE2 can read.
+        /// The compiled pattern. Compiling can fail, because a broker may have accepted the pattern with a different
+        /// release of PCRE2.
         let pattern: Result<Pattern, Pattern.Invalid>
         let prefix: [UInt8]
         let subjects: [PolicySubject]
@@ -34,11 +35,11 @@ package struct PolicyRanking<Value> {
 
     private let table: PolicyTable
     private let skipsByPrefix: Bool
-    /// The winner first.
+    /// The policies in order of rank, highest first.
     private var entries: [Entry] = []
 
-    /// With `skipsByPrefix`, a name that lacks the literal prefix after a pattern's `^` is skipped without any
-    /// matching.
+    /// If `skipsByPrefix` is true and a pattern starts with `^` and literal text, the pattern is not evaluated for
+    /// names that do not start with that text.
     package init(_ table: PolicyTable, skipsByPrefix: Bool = false) {
         self.table = table
         self.skipsByPrefix = skipsByPrefix
@@ -86,7 +87,8 @@ package struct PolicyRanking<Value> {
         return (nil, undecided)
     }
 
-    /// The literal characters after `^`. The last one is left out, because a quantifier may follow it.
+    /// The literal characters after the pattern's leading `^`, with which every matching name must start. The last one
+    /// is left out, because a quantifier may follow it.
     private static func prefix(of pattern: String) -> [UInt8] {
         guard pattern.hasPrefix("^"), !pattern.contains("|") else { return [] }
         func isLiteral(_ character: Character) -> Bool {

@@ -1,6 +1,6 @@
 /// The settings that each type of queue has, in one release of RabbitMQ.
 ///
-/// A policy with a setting that a type lacks does not apply to that type at all, not even with its other settings
+/// If a policy has a setting that a queue type does not support, the whole policy is ignored for queues of that type
 /// (RabbitMQ, `rabbit_queue_type:is_policy_applicable`).
 package enum PolicyTable: Sendable {
     /// As observed on RabbitMQ 3.10. Warren's engine follows this table.
@@ -36,7 +36,7 @@ package enum PolicyTable: Sendable {
 package enum PolicySubject: CaseIterable, Sendable {
     case exchange, classicQueue, quorumQueue, stream
 
-    /// Nil for a plugin's type. A queue without a type is classic.
+    /// Returns nil for a queue type that a plugin provides. A queue without a type counts as classic.
     package init?(queueType: QueueType?) {
         guard let subject = Self.allCases.first(where: { $0.queueType == queueType ?? .classic }) else { return nil }
         self = subject

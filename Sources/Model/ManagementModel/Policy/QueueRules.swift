@@ -21,8 +21,9 @@ package struct QueueRules: Hashable, Sendable {
     private let type: QueueType?
     private let arguments: [String: JSONValue]
     private let policy: [String: JSONValue]
-    /// False for a stream, whose limits are its retention and remove segments, not messages. It is also false for the
-    /// many queues that have no settings, which saves the lookups.
+    /// Whether to look up limits and dead-lettering settings at all. False for a stream, because its limits control
+    /// retention and remove whole segments, not messages. Also false for the many queues without any settings, to save
+    /// time.
     private let hasQueueSettings: Bool
 
     /// The rules of a queue, with the settings of its policies as the broker reports them.
@@ -41,13 +42,13 @@ package struct QueueRules: Hashable, Sendable {
 
     /// Where the effective value of a setting comes from; nil if the queue does not have the setting.
     package func source(of setting: String) -> Source? {
-        guard let wanted = policy[setting] else { return arguments["x-" + setting] == nil ? nil : .argument }
+        guard let policyValue = policy[setting] else { return arguments["x-" + setting] == nil ? nil : .argument }
         guard let declared = arguments["x-" + setting] else { return .policy }
         // This is the one setting for which the policy always wins over the argument (RabbitMQ, `rabbit_quorum_queue`).
         if setting == "overflow", type == .quorum { return .policy }
-        guard Self.limits.contains(setting), let wanted = wanted.integerValue, wanted >= 0 else { return .argument }
+        guard Self.limits.contains(setting), let cap = policyValue.integerValue, cap >= 0 else { return .argument }
         // A negative number means no limit.
-        return declared.integerValue.map { (0...wanted).contains($0) } == true ? .argument : .policy
+        return declared.integerValue.map { (0...cap).contains($0) } == true ? .argument : .policy
     }
 
     /// The effective value of a setting.
@@ -70,7 +71,8 @@ package struct QueueRules: Hashable, Sendable {
     /// The routing key of dead letters; nil if they keep their own.
     package var deadLetterKey: String? { text("dead-letter-routing-key") }
 
-    /// How often a message may be delivered; nil for no limit. Without a broker, only arguments and policies count.
+    /// How often a message may be delivered; nil for no limit. If `broker` is nil, RabbitMQ 4's default limit is not
+    /// applied.
     package func deliveryLimit(on broker: EndpointCapabilities?) -> Int? {
         guard self["delivery-limit"] == nil else { return limit("delivery-limit") }
         return type == .quorum && broker?.isRabbitMQ4 == true ? Self.defaultDeliveryLimit : nil
@@ -88,7 +90,8 @@ package struct QueueRules: Hashable, Sendable {
     }
     /// Whether a new message pushes the oldest one out of the full queue.
     package var dropsHead: Bool { limitsLength && !refusesWhenFull }
-    /// Whether it asks to keep dead letters until their queues confirm them.
+    /// Whether the queue is set to at-least-once dead-lettering, which keeps dead letters until their target queues
+    /// confirm them.
     package var wantsAtLeastOnce: Bool { type == .quorum && text("dead-letter-strategy") == "at-least-once" }
 
     private func limit(_ setting: String) -> Int? {

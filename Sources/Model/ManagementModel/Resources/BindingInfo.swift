@@ -11,14 +11,15 @@ package struct BindingInfo: Hashable, Sendable, Codable {
     package var vhost: String
     /// The exchange messages come from; empty for the default exchange, whose bindings cannot be changed.
     package var source: String
-    /// The queue or exchange they go to.
+    /// The queue or exchange that messages go to.
     package var destination: String
     package var destinationType: Destination
     /// The routing key or topic pattern; empty where the exchange's type does not use it.
     package var routingKey: String
     /// The binding's arguments, `x-match` of a headers exchange among them.
     package var arguments: [String: JSONValue]
-    /// The broker's own name for this binding among those of the same two ends; needed to remove it remotely.
+    /// The key by which the broker tells apart bindings with the same source and destination. The HTTP API requires it
+    /// to delete the binding.
     package var propertiesKey: String?
 
     package init(
@@ -37,7 +38,7 @@ package struct BindingInfo: Hashable, Sendable, Codable {
     package var sourceID: ObjectID { ObjectID(vhost: vhost, name: source) }
     package var destinationID: ObjectID { ObjectID(vhost: vhost, name: destination) }
 
-    /// All bindings that lead where this one leads.
+    /// The scope that lists all bindings with the same destination as this one.
     package var destinationScope: BindingScope {
         destinationType == .queue ? .toQueue(destinationID) : .toExchange(destinationID)
     }
@@ -59,7 +60,7 @@ package struct BindingInfo: Hashable, Sendable, Codable {
         case propertiesKey = "properties_key"
     }
 
-    /// - Throws: Unless the JSON is an object with both ends.
+    /// - Throws: If the JSON is not an object with a vhost, a source, a destination and its type.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         vhost = try container.decode(String.self, forKey: .vhost)

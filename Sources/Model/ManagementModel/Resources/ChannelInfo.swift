@@ -29,12 +29,12 @@ package struct ChannelInfo: Hashable, Sendable, Codable {
     package var messagesUncommitted: Int?
     /// Acknowledgements of the open transaction.
     package var acksUncommitted: Int?
-    /// Since when it has been idle, as the broker writes it.
+    /// When the channel became idle, in the broker's own time format.
     package var idleSince: String?
     /// Its counters and rates.
     package var messageStats: MessageStats?
     package var connectionDetails: ChannelDetails?
-    /// Its consumers, given with the single channel only.
+    /// Its consumers. The broker includes them only when a single channel is requested.
     package var consumerDetails: [ConsumerInfo]?
 
     /// A channel of which only the name is known.

@@ -14,7 +14,7 @@ package struct ClientIdentity: Hashable, Sendable {
         host = connection.peerHost
     }
 
-    /// The client of a channel. Nil if the broker does not know its connection yet.
+    /// Identifies the client of a channel. Returns nil if the broker does not know the channel's connection yet.
     package init?(_ channel: ChannelDetails?, among connections: [ConnectionInfo]) {
         guard let channel, let connection = channel.connectionName ?? channel.name else { return nil }
         if let listed = connections.first(where: { $0.name == connection }) {
@@ -31,7 +31,7 @@ package struct ClientIdentity: Hashable, Sendable {
         host = channel.peerHost
     }
 
-    /// "billing (user app on 10.0.0.5, connection 10.0.0.5:41234 -> 10.0.0.1:5672)".
+    /// The identity for display: "billing (user app on 10.0.0.5, connection 10.0.0.5:41234 -> 10.0.0.1:5672)".
     package var words: String {
         "\(name ?? "unnamed client") (user \(user ?? "unknown") on \(host ?? "an unknown host"), connection \(connection))"
     }

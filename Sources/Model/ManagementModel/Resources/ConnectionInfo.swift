@@ -2,7 +2,7 @@
 ///
 /// A connection that has just opened may be a stub with its name only.
 package struct ConnectionInfo: Hashable, Sendable, Codable {
-    /// Its name, "HOST:PORT -> HOST:PORT", by which it is closed.
+    /// Its name, "HOST:PORT -> HOST:PORT". A request to close the connection uses this name.
     package var name: String
     /// The vhost it opened.
     package var vhost: String?
@@ -40,9 +40,9 @@ package struct ConnectionInfo: Hashable, Sendable, Codable {
     package var timeout: Int?
     /// When it was opened, milliseconds since 1970.
     package var connectedAt: Int?
-    /// Bytes received, and per second.
+    /// Bytes received, in total and per second.
     package var received: Measured?
-    /// Bytes sent, and per second.
+    /// Bytes sent, in total and per second.
     package var sent: Measured?
     /// Sends waiting for the socket.
     package var sendPending: Int?
@@ -99,7 +99,7 @@ package struct ConnectionInfo: Hashable, Sendable, Codable {
         connectedAt = container.count(.connectedAt)
         sendPending = container.count(.sendPending)
         clientProperties = container.table(.clientProperties)
-        // MQTT has neither channels nor frames. In AMQP a 0 means no limit.
+        // MQTT has neither channels nor frames. Drop these limits, because a 0 would be read as AMQP's "no limit".
         if isMQTT {
             channelMax = nil
             frameMax = nil

@@ -10,7 +10,7 @@ package struct ConsumerInfo: Hashable, Sendable, Codable {
     package var ackRequired: Bool?
     /// Whether it is the only one allowed on the queue.
     package var exclusive: Bool?
-    /// False while another is the single active consumer.
+    /// False while another consumer is the single active consumer.
     package var active: Bool?
     /// "up", "waiting", "suspected_down" …
     package var activityStatus: String?
@@ -54,8 +54,8 @@ extension ConsumerInfo {
     /// Whether the broker lists it as the single active consumer of its queue.
     package var isSingleActive: Bool { activityStatus == "single_active" }
 
-    /// Marks the consumer as waiting if its queue names another one as active. RabbitMQ 4.3 can keep listing a single
-    /// active consumer that was replaced.
+    /// Returns this consumer marked as waiting if its queue reports a different consumer as the active one. This is
+    /// needed because RabbitMQ 4.3 can keep listing a replaced consumer as the single active consumer.
     package func corrected(activeTag: String?) -> ConsumerInfo {
         guard isSingleActive, let activeTag, activeTag != consumerTag else { return self }
         var waiting = self
@@ -109,7 +109,7 @@ package struct ChannelDetails: Hashable, Sendable, Codable {
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         name = container.text(.name)
-        // A client without channels, as over MQTT, has the number 0.
+        // The broker reports the number 0 for a protocol without channels, such as MQTT.
         number = container.count(.number).flatMap { $0 == 0 ? nil : $0 }
         connectionName = container.text(.connectionName)
         node = container.word(.node)

@@ -14,10 +14,11 @@ package struct ConversionNames: Hashable, Sendable {
     /// Whether a queue is the ``temporary`` one of a conversion.
     package static func isTemporary(_ id: QueueID) -> Bool { id.name.hasPrefix(prefix) }
 
-    /// The queue that holds the messages meanwhile. An exchange has the same name.
+    /// The queue that holds the messages during the conversion. The temporary exchange has the same name.
     package var temporary: QueueID { QueueID(vhost: queue.vhost, name: Self.prefix + queue.name) }
 
-    /// An exclusive queue, which exists only as long as the process that performs the conversion.
+    /// The exclusive queue that stops two processes from converting the queue at once. It exists only as long as the
+    /// process that performs the conversion.
     package var lock: QueueID { QueueID(vhost: queue.vhost, name: "warren.converting." + queue.name) }
 }
 
@@ -34,12 +35,13 @@ extension QueueInfo {
 }
 
 extension BindingInfo {
-    /// Why this binding cannot be moved to another queue and back; nil if it can. `type` is that of its exchange.
+    /// Why this binding cannot be moved to another queue and back; nil if it can. `type` is the type of its source
+    /// exchange.
     package func obstacleToConversion(exchangeType type: String?) -> String? {
         if let type, !["direct", "fanout", "topic", "headers"].contains(type) {
             return "it is fed by \(source), an exchange of type \(type), where new bindings may change the routing"
         }
-        // RabbitMQ 4.3.6 lists a void value as "undefined", and bytes that are not UTF-8 as a text about them.
+        // RabbitMQ 4.3.6 lists a void value as "undefined", and invalid UTF-8 as "Not UTF-8, base64 is: …".
         let hasBinaryValue = (arguments.values + [.string(routingKey)]).contains {
             $0.stringValue?.hasPrefix("Not UTF-8, base64 is:") == true
         }

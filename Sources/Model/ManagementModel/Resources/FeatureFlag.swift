@@ -7,7 +7,7 @@ package struct FeatureFlag: Hashable, Sendable, Codable {
     package var stability: String?
     /// For an experimental flag: "supported", or "unsupported" if later versions may not upgrade from it.
     package var experimentLevel: String?
-    /// The application or plugin that has it.
+    /// The Erlang application or plugin that defines the flag.
     package var providedBy: String?
     /// What it does.
     package var summary: String?

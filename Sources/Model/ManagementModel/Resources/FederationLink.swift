@@ -15,13 +15,13 @@ package struct FederationLink: Hashable, Sendable, Codable {
     package var uri: String?
     /// "starting", "running", "error" or "shutdown"; on LavinMQ also "stopped", "terminating" and "terminated".
     package var status: String?
-    /// Why it does not run.
+    /// Why the link is not running.
     package var error: String?
-    /// When its status changed, as the broker writes it.
+    /// When its status changed, in the broker's own time format.
     package var since: String?
     /// The node that runs it.
     package var node: String?
-    /// The identifier that a restart needs, together with the node.
+    /// The broker's identifier for the link. Restarting the link requires this and ``node``.
     package var id: String?
     /// The channel on which it publishes the upstream's messages.
     package var channel: ChannelInfo?

@@ -1,8 +1,9 @@
 /// Message counters and rates of a queue or of the whole broker (`message_stats`).
 ///
-/// RabbitMQ gives confirms per overview, vhost and channel, never per queue; there `confirm` is `nil`.
+/// RabbitMQ counts confirms for the whole broker, for vhosts and for channels, but not for queues, so a queue's
+/// `confirm` is `nil`.
 package struct MessageStats: Hashable, Sendable {
-    /// Messages published into it.
+    /// Messages published.
     package var publish: Measured?
     /// Publisher confirms sent.
     package var confirm: Measured?
@@ -14,7 +15,7 @@ package struct MessageStats: Hashable, Sendable {
     package var get: Measured?
     /// Messages delivered by `basic.get` without acknowledgement.
     package var getNoAck: Measured?
-    /// `basic.get` that found the queue empty.
+    /// `basic.get` requests that found the queue empty.
     package var getEmpty: Measured?
     /// The sum of `deliver`, `deliver_no_ack`, `get` and `get_no_ack`.
     package var deliverGet: Measured?

@@ -1,5 +1,5 @@
-/// The certificate of a listener, as `/api/health/checks/certificate-expiration` reports it. The broker reads the file, which
-/// is not always the certificate that clients get.
+/// The certificate of a listener, as `/api/health/checks/certificate-expiration` reports it. The broker checks the file
+/// on disk, which may differ from the certificate that it presents to clients.
 package struct ExpiringCertificate: Hashable, Sendable, Codable {
     package var node: String
     package var port: Int?
@@ -42,11 +42,13 @@ package struct WriteAheadLog: Hashable, Sendable, Codable {
     }
 }
 
-/// What a node's memory is used for: `/api/nodes/NAME?memory=true&binary=true`. To answer, the node inspects all its processes.
+/// What a node's memory is used for: `/api/nodes/NAME?memory=true&binary=true`. To answer, the node inspects all its
+/// processes.
 package struct MemoryBreakdown: Hashable, Sendable, Decodable {
     /// Bytes by RabbitMQ's categories, such as "quorum_queue_procs" and "binary".
     package var categories: [String: Int]
-    /// The bytes of the category "binary", which are mostly message bodies, by the category that refers to them.
+    /// The bytes of the category "binary", which are mostly message bodies, split by the category of the processes that
+    /// reference them.
     package var binaries: [String: Int]
 
     package init(categories: [String: Int], binaries: [String: Int]) {
@@ -56,7 +58,7 @@ package struct MemoryBreakdown: Hashable, Sendable, Decodable {
 
     private enum CodingKeys: CodingKey { case memory, binary }
 
-    /// - Throws: Unless the JSON is an object. A broker that has no breakdown gives an empty one.
+    /// - Throws: Unless the JSON is an object. If the broker reports no breakdown, the result is empty.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         categories = container.table(.memory).compactMapValues(\.size)
@@ -65,6 +67,6 @@ package struct MemoryBreakdown: Hashable, Sendable, Decodable {
 }
 
 extension JSONValue {
-    /// A number of bytes in a range in which no sum overflows.
+    /// The value as a number of bytes; nil if it is negative, or so large that a sum could overflow.
     fileprivate var size: Int? { integerValue.flatMap { (0...QueueCounts.maxCount).contains($0) ? $0 : nil } }
 }

@@ -13,13 +13,13 @@ package struct NodeInfo: Hashable, Sendable, Codable {
     package var memUsed: Int?
     /// The memory high watermark, bytes.
     package var memLimit: Int?
-    /// True while publishers are blocked for memory.
+    /// True while a memory alarm blocks publishers.
     package var memAlarm: Bool?
     /// Free disk space for the data, bytes; also `nil` where disk monitoring is off.
     package var diskFree: Int?
     /// The amount of free disk space below which publishers are blocked, bytes.
     package var diskFreeLimit: Int?
-    /// True while publishers are blocked for disk space.
+    /// True while a disk alarm blocks publishers.
     package var diskFreeAlarm: Bool?
     /// File descriptors in use.
     package var fdUsed: Int?
@@ -115,7 +115,7 @@ package struct NodeInfo: Hashable, Sendable, Codable {
         peerTraffic = links.map {
             Dictionary($0.compactMap { link in link.stats.received.map { (link.name, $0.rate ?? 0 > 0) } }) { $1 }
         }
-        // RabbitMQ 3 has its release only in the list of Erlang applications.
+        // RabbitMQ 3 reports its version only in the list of Erlang applications.
         guard version == nil else { return }
         let applications: [Application]? = others.lenient(FieldName("applications"))
         version = applications?.first { $0.name == "rabbit" }?.version
@@ -123,7 +123,8 @@ package struct NodeInfo: Hashable, Sendable, Codable {
 }
 
 extension NodeInfo {
-    /// The state according to the node list. RabbitMQ still lists a node as being drained after it has stopped.
+    /// The state according to the node list. RabbitMQ keeps `being_drained` set after a drained node has stopped, which
+    /// distinguishes a deliberate stop from a failure.
     package var state: NodeState {
         if beingDrained == true { return running == false ? .stopped : .draining }
         return running == false ? .down : .running

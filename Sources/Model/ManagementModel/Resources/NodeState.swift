@@ -20,16 +20,16 @@ package enum NodeState: String, Hashable, Sendable, Codable {
     case draining
     /// It was stopped on purpose, by a graceful shutdown or in maintenance mode.
     case stopped
-    /// It answers as a cluster of its own, as after a start with an empty data directory.
+    /// It reports a cluster that contains only itself, for example after starting with an empty data directory.
     case stray
-    /// It is connected to the others, but its members of quorum queues do not run. It may be a stray one.
+    /// It is connected to the others, but its members of quorum queues do not run. It may in fact be ``stray``.
     case degraded
     /// There is no recent information about it.
     case unknown
 
-    /// Whether its queues without replicas are known to work.
+    /// Whether the non-replicated queues on the node are known to be available.
     package var isServing: Bool { self == .running || self == .draining }
-    /// Whether its queues without replicas are known to be unavailable. In some states, neither this nor ``isServing``
-    /// is true.
+    /// Whether the non-replicated queues on the node are known to be unavailable. In some states, neither this nor
+    /// ``isServing`` is true.
     package var isAway: Bool { !isServing && self != .degraded && self != .unknown }
 }

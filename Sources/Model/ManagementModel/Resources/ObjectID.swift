@@ -1,4 +1,5 @@
-/// The identity of a queue or an exchange: its vhost and name. Selections keep this and never a row number.
+/// The identity of a queue or an exchange: its vhost and name. The console remembers a selection by this ID, never by
+/// row number.
 package struct ObjectID: Hashable, Sendable, Codable, Comparable {
     package var vhost: String
     /// The name within the vhost.

@@ -1,13 +1,14 @@
 /// The broker at a glance: `/api/overview`.
 package struct Overview: Hashable, Sendable, Codable {
     /// The RabbitMQ version that Warren is compatible with. Warren reports it as its own product and version, because
-    /// clients choose features by them. For example, kombu would otherwise set a Celery worker's prefetch differently.
+    /// clients enable features based on these values. For example, kombu would otherwise set a Celery worker's prefetch
+    /// differently.
     package static let compatibleVersion = "3.10.8"
 
     /// The node that answered.
     package var node: String?
     package var clusterName: String?
-    /// "RabbitMQ", also from Warren; LavinMQ does not give it.
+    /// The product's name. Both RabbitMQ and Warren report "RabbitMQ"; LavinMQ reports none.
     package var productName: String?
     /// The product's own version.
     package var productVersion: String?

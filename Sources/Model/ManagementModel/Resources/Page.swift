@@ -8,16 +8,16 @@ package struct Page<Item> {
     package var pageCount: Int
     /// How many items a page holds at most.
     package var pageSize: Int
-    /// How many there are without the filter.
+    /// How many items the list has before filtering.
     package var totalCount: Int
-    /// How many pass the filter.
+    /// How many items pass the filter.
     package var filteredCount: Int
-    /// How many are on this page.
+    /// How many items are on this page.
     package var itemCount: Int
     /// Whether the broker failed to sort the list, so that any page may hold any item.
     package var isUnsorted = false
 
-    /// Whether this page is the whole (filtered) list, so that sorting it here sorts all of it.
+    /// Whether this page is the whole (filtered) list, so that it can be sorted locally.
     package var isWhole: Bool { itemCount >= filteredCount }
 
     package init(items: [Item], page: Int, pageSize: Int, filteredCount: Int, totalCount: Int) {
@@ -47,10 +47,10 @@ package struct Page<Item> {
 
     /// This page with its items replaced. If there are fewer new items, the totals are reduced by the difference.
     package func replacingItems<Other>(by others: [Other]) -> Page<Other> {
-        let gone = items.count - others.count
+        let removedCount = items.count - others.count
         return Page<Other>(
-            items: others, page: page, pageSize: pageSize, filteredCount: filteredCount - gone,
-            totalCount: totalCount - gone)
+            items: others, page: page, pageSize: pageSize, filteredCount: filteredCount - removedCount,
+            totalCount: totalCount - removedCount)
     }
 
     /// A page that is the whole list.
@@ -77,7 +77,7 @@ private enum PageKeys: String, CodingKey {
 }
 
 extension Page: Decodable where Item: Decodable {
-    /// Reads a page. A bare list, which brokers without paging give, is a page that holds everything.
+    /// Reads a page. Brokers without pagination return a plain array, which is decoded as a single page.
     package init(from decoder: any Decoder) throws {
         guard let container = try? decoder.container(keyedBy: PageKeys.self) else {
             self.init(whole: try [Item](from: decoder))

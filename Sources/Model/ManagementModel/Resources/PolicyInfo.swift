@@ -12,8 +12,8 @@ package struct PolicyInfo: Hashable, Sendable, Codable {
     package var priority: Int
     /// Its settings.
     package var definition: [String: JSONValue]
-    /// Whether it is an operator policy: it applies together with the normal policy, and the smaller of two numbers
-    /// counts (https://www.rabbitmq.com/docs/policies#operator-policies).
+    /// Whether it is an operator policy: it applies together with the normal policy, and if both set a limit, the
+    /// smaller one wins (https://www.rabbitmq.com/docs/policies#operator-policies).
     package var isOperator = false
 
     package var id: ObjectID { ObjectID(vhost: vhost, name: name) }

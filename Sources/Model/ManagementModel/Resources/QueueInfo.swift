@@ -3,7 +3,8 @@
 /// A queue may be a stub: declared moments ago, or its node is down, so that it has a name and no statistics.
 /// `nil` means "not provided" and is shown as "–"; 0 is a measurement.
 ///
-/// It has the properties of ``QueueFields``. These take a kilobyte, so pages, rows and recordings share one copy.
+/// Its properties are those of ``QueueFields``. They take a kilobyte, so they are stored on the heap, where pages,
+/// table rows and recordings share one copy.
 @dynamicMemberLookup
 @usableFromInline package struct QueueInfo: Hashable, Sendable, Codable {
     @usableFromInline var storage: Indirect<QueueFields>
@@ -24,8 +25,8 @@
     /// A copy of all fields.
     package var fields: QueueFields { storage.wrappedValue }
 
-    /// Makes `queue.name` one read from memory. The key path `\QueueInfo.name` is much slower (Swift 6.3), so use a
-    /// closure for long lists.
+    /// Forwards to ``QueueFields``. It is inlined, so that `queue.name` is a single read from memory. The key path
+    /// `\QueueInfo.name` is much slower (Swift 6.3), so use a closure for long lists.
     @inlinable package subscript<Value>(dynamicMember field: WritableKeyPath<QueueFields, Value>) -> Value {
         @inline(__always) get { storage.box.value[keyPath: field] }
         @inline(__always) set { storage.wrappedValue[keyPath: field] = newValue }
@@ -46,7 +47,7 @@
     package var autoDelete: Bool?
     /// Whether it belongs to one connection.
     package var exclusive: Bool?
-    /// The connection that an exclusive queue belongs to. RabbitMQ names it only with the single queue.
+    /// The connection that an exclusive queue belongs to. RabbitMQ reports it only when a single queue is requested.
     package var owner: Owner?
     /// Whether a plugin owns it, so that the broker refuses to delete it (RabbitMQ 4).
     package var isProtected: Bool?
@@ -63,7 +64,7 @@
     /// "running", "idle", "flow", "down", "minority", "stopped" …
     package var state: String?
 
-    /// Ready and unacknowledged together; of a quorum queue also delayed messages and kept dead letters.
+    /// Ready plus unacknowledged messages. A quorum queue also counts its delayed messages and pending dead letters.
     package var messages: Int?
     /// Messages waiting for a consumer.
     package var messagesReady: Int?
@@ -87,11 +88,11 @@
     package var consumers: Int?
     /// Memory of the queue's process, bytes.
     package var memory: Int?
-    /// The share of time in which it could deliver immediately, 0 to 1.
+    /// The fraction of time in which the queue could deliver to its consumers immediately, 0 to 1.
     package var consumerUtilisation: Double?
     /// Its counters and rates; `nil` where statistics were not asked for or never came.
     package var messageStats: MessageStats?
-    /// Since when it has been idle, as the broker writes it.
+    /// When the queue became idle, in the broker's own time format.
     package var idleSince: String?
 
     /// The node of the leader (quorum queues and streams).
@@ -115,7 +116,7 @@
     package var messagesDelayed: Int?
     /// When the first delayed message becomes ready, milliseconds since 1970.
     package var nextDelayedAt: Int?
-    /// Those of the ready messages that were delivered before. They are delivered first.
+    /// How many of the ready messages were delivered before and then requeued. They are delivered first.
     package var messagesReturned: Int?
     /// Dead letters that a quorum queue keeps until their target queues confirm them (`at-least-once`). They count in
     /// `messages`, but are neither ready nor unacknowledged.
@@ -125,7 +126,7 @@
 
     /// The tag of the one consumer that gets deliveries, in a queue with `x-single-active-consumer`.
     package var singleActiveConsumerTag: String?
-    /// Its consumers, given with the single queue only.
+    /// Its consumers. The broker includes them only when a single queue is requested.
     package var consumerDetails: [ConsumerInfo]?
 
     /// The connection of an exclusive queue.
@@ -204,7 +205,7 @@
         messagesUnacknowledgedDetails = container.lenient(.messagesUnacknowledgedDetails)
         consumers = container.count(.consumers)
         memory = container.count(.memory)
-        // Without a consumer RabbitMQ writes 0, which reads as consumers that are always busy.
+        // RabbitMQ reports 0 for a queue without consumers, which would wrongly suggest that they are always busy.
         consumerUtilisation = consumers == 0 ? nil : container.lenient(.consumerUtilisation)
         messageStats = container.lenient(.messageStats)
         idleSince = container.text(.idleSince)

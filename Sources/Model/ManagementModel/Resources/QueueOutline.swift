@@ -1,6 +1,6 @@
 /// The settings and the state of a queue, without its statistics. It takes a seventh of the memory of a ``QueueInfo``.
 package struct QueueOutline: Hashable, Sendable, Codable {
-    /// The fields of the HTTP API that it needs, as the value of the `columns` parameter.
+    /// The value of the HTTP API's `columns` parameter that requests only the fields of an outline.
     package static let columns =
         "vhost,name,type,state,exclusive,auto_delete,arguments,policy,operator_policy,effective_policy_definition"
 

@@ -1,14 +1,15 @@
 /// The type of a queue, by the name that RabbitMQ has for it in `x-queue-type`.
 package enum QueueType: Hashable, Sendable {
     case classic, quorum, stream
-    /// A classic queue with mirrors. Only timelines and the screen have this type: a broker lists the queue as classic.
+    /// A classic queue with mirrors. Only timelines and the console's display use this type; a broker lists such a
+    /// queue as classic.
     case mirrored
     /// The queue of an MQTT subscriber with QoS 0, which stores nothing.
     case mqttQoS0
     /// The type of another plugin.
     case other(String)
 
-    /// Whether it works only while most of its members do.
+    /// Whether a queue of this type is available only while a majority of its members are up.
     package var needsMajority: Bool { self == .quorum || self == .stream }
 }
 
@@ -20,7 +21,7 @@ extension QueueType: RawRepresentable, Codable, CustomStringConvertible, Express
             case "quorum": .quorum
             case "stream": .stream
             case "mirrored": .mirrored
-            // The second name is that of the list without statistics.
+            // RabbitMQ uses the second name when it lists queues without statistics.
             case "rabbit_mqtt_qos0_queue", "MQTT QoS 0": .mqttQoS0
             default: .other(name)
             }

@@ -10,7 +10,7 @@ package struct ReplicaStatus: Hashable, Sendable, Codable {
     package var term: Int?
     /// The last entry of its log.
     package var lastLogIndex: Int?
-    /// The last entry that is durable there.
+    /// The last entry that it has written to disk.
     package var lastWritten: Int?
     /// The last entry it knows to be committed.
     package var commitIndex: Int?
@@ -19,7 +19,8 @@ package struct ReplicaStatus: Hashable, Sendable, Codable {
     /// The last entry that is in its snapshot.
     package var snapshotIndex: Int?
 
-    /// Whether the member runs and answers. The stopped member of a drained node still has the figures of its log.
+    /// Whether the member runs and answers. Only the state shows this, because the stopped member on a drained node
+    /// still reports its log indexes.
     package var isUp: Bool { !["noproc", "noconnection", "nodedown", "timeout", "unknown"].contains(state) }
 
     /// A member of which only the node is known.

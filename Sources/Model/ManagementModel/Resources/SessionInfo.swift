@@ -2,7 +2,7 @@
 package struct SessionInfo: Hashable, Sendable, Decodable {
     /// Its channel number on the connection.
     package var number: Int?
-    /// Deliveries to the client that it has not settled, of all links together. The broker has no figure for each link.
+    /// Deliveries that the client has not settled, over all links. The broker does not report them per link.
     package var unsettled: Int?
     /// The links on which the client publishes.
     package var incoming: [Link]

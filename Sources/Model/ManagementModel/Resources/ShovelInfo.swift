@@ -1,4 +1,5 @@
-/// One shovel: an item of `/api/shovels`, together with its parameter. It never holds a password.
+/// One shovel: an item of `/api/shovels`, together with the runtime parameter that defines it. It never holds a
+/// password.
 package struct ShovelInfo: Hashable, Sendable, Codable {
     package var name: String
     /// Its vhost; nil for a static shovel, which a node's configuration file defines.
@@ -22,12 +23,13 @@ package struct ShovelInfo: Hashable, Sendable, Codable {
     package var source = End()
     /// Where it publishes them.
     package var destination = End()
-    /// The value of its parameter; nil for a static shovel, and if the user may not read parameters.
+    /// The value of the runtime parameter that defines it; nil for a static shovel, and if the user may not read
+    /// parameters.
     package private(set) var definition: [String: JSONValue]?
 
     /// The source or the destination of a shovel.
     package struct End: Hashable, Sendable {
-        /// The broker; several are separated by commas.
+        /// The broker's URI, or several URIs separated by commas.
         package var uri: String?
         package var queue: String?
         package var exchange: String?
@@ -36,8 +38,8 @@ package struct ShovelInfo: Hashable, Sendable, Codable {
         /// The address, if this end speaks AMQP 1.0.
         package var address: String?
 
-        /// The suffixes of its field names. The status has `src_exchange_key`, and the parameter has
-        /// `src-exchange-key`.
+        /// The JSON name of each property, without the prefix `src` or `dest`. A status report uses underscores
+        /// (`src_exchange_key`), and a parameter uses hyphens (`src-exchange-key`).
         fileprivate static var fields: [(name: String, path: WritableKeyPath<End, String?>)] {
             [
                 ("uri", \.uri), ("queue", \.queue), ("exchange", \.exchange), ("exchange_key", \.key),
@@ -45,11 +47,12 @@ package struct ShovelInfo: Hashable, Sendable, Codable {
             ]
         }
 
-        /// Sets the fields that are still unknown. `value` gets a name such as `src_uri`.
+        /// Sets the fields that are still unknown. `value` looks up a field by its full name, such as `src_uri`.
         fileprivate mutating func fill(_ prefix: String, _ value: (String) -> JSONValue?) {
             for (name, path) in Self.fields where self[keyPath: path] == nil {
                 switch value("\(prefix)_\(name)")?.hidingPasswords {
-                // RabbitMQ 4.3.6 reports the URIs of a local shovel as empty. Only its parameter has their vhosts.
+                // RabbitMQ 4.3.6 reports empty URIs for a local shovel. Leave the URI unset, so that it is taken from
+                // the parameter, which also names the vhost.
                 case .string("")? where name == "uri": break
                 case .string(let text)?: self[keyPath: path] = text
                 case .array(let texts)?: self[keyPath: path] = texts.map(\.description).joined(separator: ", ")
@@ -65,11 +68,11 @@ package struct ShovelInfo: Hashable, Sendable, Codable {
         self.name = name
     }
 
-    /// Joins the reports of the nodes with the parameters of the component `shovel`, ordered by vhost and name.
+    /// Combines the nodes' status reports with the `shovel` runtime parameters, sorted by vhost and name.
     ///
-    /// Only a running shovel reports its ends, and on LavinMQ none does, so they come from the parameter. A parameter
-    /// without a report becomes a shovel without a state. Every node runs its own static shovels. If several nodes report
-    /// the same dynamic shovel, the one that runs counts.
+    /// Only a running shovel reports its source and destination (and on LavinMQ none does), so missing ones are taken
+    /// from the parameter. A parameter without a report becomes a shovel without a state. Every node runs its own
+    /// static shovels. If several nodes report the same dynamic shovel, the report with the state "running" wins.
     package static func list(reports: [ShovelInfo], parameters: [ParameterInfo]) -> [ShovelInfo] {
         var dynamic: [ObjectID: ShovelInfo] = [:]
         for report in reports {
@@ -87,6 +90,7 @@ package struct ShovelInfo: Hashable, Sendable, Codable {
     private mutating func define(_ value: JSONValue) {
         guard case .object(let fields) = value.hidingPasswords else { return }
         definition = fields
+        // A parameter has hyphens in its field names where a status report has underscores.
         func field(_ name: String) -> JSONValue? { fields[String(name.map { $0 == "_" ? "-" : $0 })] }
         source.fill("src", field)
         destination.fill("dest", field)
@@ -97,7 +101,8 @@ package struct ShovelInfo: Hashable, Sendable, Codable {
         case since = "timestamp"
     }
 
-    /// Reads the report leniently; only the name must be there. LavinMQ writes `error`, `message_count` and "Running".
+    /// Reads the report leniently; only the name is required. LavinMQ writes `error` for `reason` and `message_count`
+    /// for `forwarded`, and capitalises the state.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         let others = try decoder.container(keyedBy: FieldName.self)

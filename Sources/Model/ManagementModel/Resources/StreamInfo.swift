@@ -6,9 +6,10 @@ package protocol StreamInspecting: Sendable {
 
 /// One stream: an item of `/api/queues`, with the clients that use it over RabbitMQ's stream protocol.
 ///
-/// No broker names the first or the last offset over HTTP (RabbitMQ 3.10.8 and 4.3.6, LavinMQ 2.9.1).
+/// The first and last offsets are missing, because no broker reports them over HTTP (RabbitMQ 3.10.8 and 4.3.6, LavinMQ
+/// 2.9.1).
 package struct StreamInfo: Hashable, Sendable, Codable {
-    /// What it has in common with other queues.
+    /// The fields that a stream has in common with other queues.
     package var queue: QueueInfo
     /// The number of its segment files. RabbitMQ 3.10 and LavinMQ do not report it.
     package var segments: Int?
@@ -56,7 +57,7 @@ package struct StreamReader: Hashable, Sendable, Codable {
     package var lag: Int?
     /// How many more chunks it has asked for; at 0 the broker sends nothing.
     package var credits: Int?
-    /// False while another is the single active consumer.
+    /// False while another consumer is the single active consumer.
     package var active: Bool?
 
     private enum CodingKeys: String, CodingKey {
@@ -84,7 +85,7 @@ package struct StreamPublisher: Hashable, Sendable, Codable {
     package var queue: ObjectID
     /// Its connection, whose name is in `name`.
     package var connection: ChannelDetails?
-    /// The name by which the broker removes its duplicates.
+    /// The publisher's name, which the broker uses to deduplicate its messages.
     package var reference: String?
     /// Messages that it has sent.
     package var published: Int?

@@ -17,7 +17,7 @@ package struct VhostInfo: Hashable, Sendable, Codable {
     package var messagesUnacknowledged: Int?
     /// Message counters of the vhost.
     package var messageStats: MessageStats?
-    /// Whether the user has no permission in it, and is not shown its queues, exchanges and policies.
+    /// Whether the user has no permissions in this vhost, and therefore cannot see its queues, exchanges and policies.
     package var isClosed = false
 
     /// A vhost of which only the name is known.

@@ -1,8 +1,8 @@
 /// Everything that is declared and set in a broker or in one vhost, without messages: `/api/definitions` (RabbitMQ,
 /// "Schema Definition Export and Import").
 ///
-/// A list that is nil is not encoded. In the definitions of one vhost, the items do not name their vhost. Unlike
-/// replies, definitions are decoded strictly: a field of the wrong type is an error.
+/// A list that is nil is not encoded. In the definitions of one vhost, the items do not name their vhost. Unlike other
+/// API replies, definitions are decoded strictly: a field of the wrong type is an error.
 package struct BrokerDefinitions: Hashable, Sendable, Codable {
     /// A queue or an exchange.
     package struct Declaration: Hashable, Sendable, Codable {
@@ -78,7 +78,7 @@ package struct BrokerDefinitions: Hashable, Sendable, Codable {
             case routingKey = "routing_key"
         }
 
-        /// - Throws: Unless the JSON is an object with both ends.
+        /// - Throws: If the JSON is not an object with a source, a destination and its type.
         package init(from decoder: any Decoder) throws {
             let container = try decoder.container(keyedBy: CodingKeys.self)
             vhost = try container.decodeIfPresent(String.self, forKey: .vhost)
@@ -119,9 +119,9 @@ package struct BrokerDefinitions: Hashable, Sendable, Codable {
         }
     }
 
-    /// The version of the RabbitMQ that wrote them. Before 3.6, hashes without an algorithm are MD5.
+    /// The RabbitMQ version that exported the definitions. Before 3.6, a password hash that names no algorithm is MD5.
     package var rabbitVersion: String?
-    /// The users, with their hashes and limits.
+    /// The users, with their password hashes and limits.
     package var users: [UserInfo]?
     package var vhosts: [VhostMetadata]?
     package var permissions: [PermissionInfo]?

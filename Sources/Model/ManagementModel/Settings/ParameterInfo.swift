@@ -28,7 +28,7 @@ package struct ParameterInfo: Hashable, Sendable, Codable {
     package var component: String
     /// Its name within the component.
     package var name: String
-    /// What the component reads.
+    /// The parameter's value, whose format depends on the component.
     package var value: JSONValue
 
     package init(vhost: String?, component: String, name: String, value: JSONValue) {
@@ -38,7 +38,7 @@ package struct ParameterInfo: Hashable, Sendable, Codable {
         self.value = value
     }
 
-    /// The settings that the parameter stands for in a vhost.
+    /// Converts the parameter to the equivalent ``Setting`` values in a vhost.
     /// - Throws: ``EndpointError/refused(_:reason:)`` with RabbitMQ's error text if the component is unknown or the
     ///   value is malformed.
     package func settings(in vhost: String) throws(EndpointError) -> [Setting] {
@@ -75,9 +75,9 @@ package struct LimitInfo: Hashable, Sendable, Codable {
     /// The maximum number of channels of a user, over all connections.
     package static let channels = "max-channels"
 
-    /// The vhost or the user.
+    /// The name of the vhost or user that the limit applies to.
     package var owner: String
-    /// What is limited.
+    /// The name of the limit, such as "max-connections".
     package var name: String
     /// How many there may be; a negative number means no limit.
     package var value: Int

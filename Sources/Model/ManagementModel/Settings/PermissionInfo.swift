@@ -23,7 +23,7 @@ package struct PermissionInfo: Hashable, Sendable, Codable {
 }
 
 /// Which routing keys a user may use on a topic exchange: an item of `/api/topic-permissions` (RabbitMQ, "Access
-/// Control": topic authorisation). Without one, the user may use all.
+/// Control": topic authorisation). A user without a topic permission may use any routing key.
 ///
 /// `{username}` and `{vhost}` in an expression stand for the names of the user and of the vhost.
 package struct TopicPermissionInfo: Hashable, Sendable, Codable {

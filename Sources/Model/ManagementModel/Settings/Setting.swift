@@ -33,9 +33,9 @@ package enum Setting: Hashable, Sendable {
         package var kind: Kind
         /// Empty for a setting of the whole broker.
         @ExactName package var vhost: String
-        /// The user, the parameter or the policy; empty for other settings of a vhost.
+        /// The name of the user, parameter or policy; empty for other settings of a vhost.
         @ExactName package var name: String
-        /// The name of a limit, or the exchange of a topic permission. Nil stands for all of them.
+        /// The name of a limit, or the exchange of a topic permission. Nil stands for all limits or all exchanges.
         package var detail: String?
 
         package init(_ kind: Kind, vhost: String = "", name: String = "", detail: String? = nil) {
@@ -79,9 +79,9 @@ package enum Setting: Hashable, Sendable {
     }
 }
 
-/// The settings of one kind in a list.
+/// Accessors that each extract the settings of one kind from a mixed list.
 extension [Setting] {
-    /// The users, each with those of its limits that are in the list.
+    /// The users. Each user's `limits` are filled in from the `userLimit` settings in the same list.
     package var users: [UserInfo] {
         let limits = Dictionary(userLimits.byOwner.map { ($0.owner.exact, $0.limits) }) { first, _ in first }
         return compactMap { setting in

@@ -2,8 +2,8 @@ extension String {
     /// What the screen and the logs show in place of a password.
     package static let hiddenPassword = "***"
 
-    /// The text without the passwords of its URIs, and without the value of a `name=value` that is named like a
-    /// secret: `amqp://app:***@host/%2F?password=***`.
+    /// The text with the passwords in its URIs masked, and also the value of each `name=value` pair whose name suggests
+    /// a secret: `amqp://app:***@host/%2F?password=***`.
     ///
     /// The result is for display only, and must never be sent to a broker. A password ends at the last `@` before the
     /// next URI, because people do not always escape `@`, `/` or a space in it. When in doubt, this hides too much.
@@ -20,7 +20,8 @@ extension String {
         return text[...colon] + hiddenPassword + text[end...]
     }
 
-    /// The password of a private key is in the query of a URI (RabbitMQ, "URI Query Parameters").
+    /// The text with the value of each `name=value` pair masked if the name suggests a secret. This is needed because a
+    /// URI's query can hold the password of a private key (RabbitMQ, "URI Query Parameters").
     private var hidingSecretValues: String {
         var shown = ""
         var rest = self[...]
@@ -37,8 +38,8 @@ extension String {
 }
 
 extension JSONValue {
-    /// The value without the passwords of its URIs, and without the values of fields that are named like a secret. For
-    /// people only, as ``Swift/String/hidingPasswords`` is.
+    /// The value without the passwords of its URIs, and without the values of fields that are named like a secret. Like
+    /// ``Swift/String/hidingPasswords``, this is for display only.
     package var hidingPasswords: JSONValue {
         switch self {
         case .string(let text): .string(text.hidingPasswords)

@@ -36,7 +36,7 @@ package struct VhostMetadata: Hashable, Sendable, Codable {
         defaultQueueType = try field(.defaultQueueType, String.self).flatMap { $0 == "undefined" ? nil : $0 }
     }
 
-    /// Writes the name, and the rest as `metadata` if there is any.
+    /// Writes the name, and the other fields under `metadata` unless they all have their default values.
     package func encode(to encoder: any Encoder) throws {
         var outer = encoder.container(keyedBy: CodingKeys.self)
         try outer.encode(name, forKey: .name)

@@ -1,7 +1,9 @@
 extension ClientName {
-    /// What Warren calls a client: its given name, else its product and address; nil if nothing is known.
+    /// The client's display name: the name that it gave its connection, or else its library and address. Nil if nothing
+    /// is known.
     fileprivate func title(at address: String?) -> String? {
-        // "Pika Python Client Library" would push the address out of its column, and only the address is unique.
+        // Keep only the library's first word. A name like "Pika Python Client Library" would push the address out of
+        // the column, and only the address is unique.
         let word = product?.split(separator: " ").first.map(String.init)
         let parts = given.map { [$0] } ?? [word, address].compactMap { $0 }
         return parts.isEmpty ? nil : parts.joined(separator: " ")
@@ -14,7 +16,7 @@ extension ChannelDetails {
 }
 
 extension ChannelInfo {
-    /// Its client and its number: "checkout (1)".
+    /// The client's title and the channel's number: "checkout (1)".
     package var title: String { connectionDetails?.clientTitle.map { "\($0) (\(number ?? 0))" } ?? name }
 }
 

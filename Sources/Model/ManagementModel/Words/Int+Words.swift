@@ -1,5 +1,5 @@
 extension Int {
-    /// Every digit, in groups of three: "28,412".
+    /// The number with thousands separators: "28,412".
     package var grouped: String {
         let digits = String(magnitude)
         var text = self < 0 ? "-" : ""
@@ -13,7 +13,8 @@ extension Int {
     /// The number with a noun whose plural ends in s: "1 queue", "1,200 queues".
     package func counting(_ noun: String) -> String { "\(grouped) \(noun)\(self == 1 ? "" : "s")" }
 
-    /// These milliseconds in the largest unit that divides them: "90 seconds", "1 day", "250 ms".
+    /// This number of milliseconds, written in the largest unit that divides it evenly: "90 seconds", "1 day", "250
+    /// ms".
     package var asDuration: String {
         let units = [(86_400_000, "day"), (3_600_000, "hour"), (60_000, "minute"), (1_000, "second")]
         let unit = units.first { self > 0 && isMultiple(of: $0.0) }

@@ -13,6 +13,7 @@ package struct LocalClock: Hashable, Sendable {
         guard shifted.isFinite, abs(shifted) < 1e13 else { return "" }
         let millisecondsPerDay = 86_400_000
         let milliseconds = Int((shifted * 1_000).rounded())
+        // The double modulo keeps the result from being negative for times before 1970.
         let ofDay = (milliseconds % millisecondsPerDay + millisecondsPerDay) % millisecondsPerDay
         // Adding a power of ten and dropping the first digit pads a number with zeros.
         let parts = [ofDay / 3_600_000, ofDay / 60_000 % 60, ofDay / 1_000 % 60].map { String(100 + $0).dropFirst() }

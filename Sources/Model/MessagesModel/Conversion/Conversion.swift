@@ -2,29 +2,32 @@ import WarrenBasics
 package import WarrenManagementModel
 import WarrenTopology
 
-/// A mover that can make sure that only one process at a time converts a queue.
+/// A message mover that can also take a lock, so that only one process at a time converts a queue.
 package protocol QueueLocking: PermissionChecking {
-    /// Declares an exclusive queue, which the broker deletes when this process ends.
-    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if another process has it.
+    /// Takes the lock by declaring an exclusive queue, which the broker deletes when this process ends.
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if another process holds the lock.
     func lock(_ id: QueueID, at endpoint: any Inspecting) async throws(EndpointError) -> any QueueLock
 }
 
 /// The connection that holds a lock.
 package protocol QueueLock: Sendable {
-    /// The current counts of a queue in the lock's vhost. Those of the management API are seconds old.
+    /// The current counts of a queue in the lock's vhost. The management API's counts would be several seconds old.
     func count(_ queue: String) async throws(EndpointError) -> (ready: Int, consumers: Int)
     func release() async
 }
 
 /// Replaces a classic queue with a quorum queue of the same name.
 ///
-/// The messages and bindings are moved to a temporary queue. The empty classic queue is then deleted, and they are
-/// moved back to the new quorum queue. A rollback moves them back to a classic queue instead.
+/// The messages and bindings are moved to a temporary queue. The empty classic queue is then deleted, and the messages
+/// and bindings are moved to the new quorum queue ("the way back"). A rollback moves them back to a classic queue
+/// instead.
 ///
-/// The messages leave through a temporary fanout exchange, with their original exchange in a header. They come back as
-/// in any move to a queue (``MoveRouter``), so none keeps the temporary name.
+/// The messages reach the temporary queue through a temporary fanout exchange, with their original exchange saved in a
+/// header. On the way back they are routed as in any move to a queue (``MoveRouter``), so no message ends up with the
+/// temporary exchange as its exchange.
 ///
-/// All state is on the broker, and every step may be repeated, so the next run continues one that was killed:
+/// All state is on the broker, and every step may be repeated, so a new run can continue a run that was killed. It
+/// works out what is left to do as follows:
 ///
 /// | Temporary queue | The queue | The exchange is bound to it | What is left to do |
 /// | --- | --- | --- | --- |
@@ -63,7 +66,8 @@ package struct Conversion {
     private var queue: QueueID { plan.names.queue }
     private var temporary: QueueID { plan.names.temporary }
 
-    /// The order that moves a queue's messages to its temporary queue. Its options apply to the whole conversion.
+    /// Creates the ``MoveOrder`` that moves a queue's messages to its temporary queue. The order's options apply to the
+    /// whole conversion.
     package static func order(for id: QueueID, safetyCopies: String?) -> MoveOrder {
         let names = ConversionNames(id)
         var order = MoveOrder(from: names.queue, to: .exchange(names.temporary.name))
@@ -71,8 +75,9 @@ package struct Conversion {
         return order
     }
 
-    /// Converts the queue of an ``order(for:safetyCopies:)``, or continues its conversion. Cancelling the task leaves it unfinished.
-    /// - Throws: Only if nothing was changed.
+    /// Converts the source queue of an order made by ``order(for:safetyCopies:)``, or resumes its conversion.
+    /// Cancelling the task leaves the conversion unfinished.
+    /// - Throws: Only if nothing was changed. A later failure is reported in the result instead.
     package static func run(
         _ order: MoveOrder, at endpoint: Endpoint, by mover: any QueueLocking, report: @escaping Report
     ) async throws(EndpointError) -> ConversionResult {
@@ -121,7 +126,8 @@ package struct Conversion {
             result.outcome = .unfinished(error == .cancelled ? "it was stopped" : error.reason)
             return result
         }
-        // This count only finds late messages. If it fails, the conversion is still complete.
+        // Count the messages that were published during the conversion. This is only for the report, so an error is
+        // ignored.
         if let backlog, let ready = try? await lock.count(queue.name).ready {
             result.late = max(result.late, max(result.moved, ready) - backlog)
         }
@@ -130,6 +136,7 @@ package struct Conversion {
 
     // MARK: Before the first change
 
+    /// Throws if the `ready` messages would exceed the length limits of the new queue.
     private func requireRoom(for ready: Int) async throws(EndpointError) {
         guard let capacity = plan.capacity else { return }
         var fits = ready <= (capacity.maxLength ?? .max)
@@ -161,8 +168,8 @@ package struct Conversion {
         if let refusal = missing.map(\.refusal).min() { throw .conversion("\(refusal), \(advice)") }
     }
 
-    /// Tries out the bindings that the way back will need, because only administrators may read permissions. Repeating
-    /// a binding changes nothing.
+    /// Checks that the user may create the bindings that the way back needs. It does so by trying them, because only
+    /// administrators may read permissions. Recreating an existing binding changes nothing.
     private func requirePermissions() async throws(EndpointError) {
         for binding in try await bindings(of: queue) { try await endpoint.bind(binding) }
         try await declareExchange()
@@ -177,14 +184,15 @@ package struct Conversion {
 
     // MARK: Clients
 
-    /// Returns the number of ready messages, once the queue has no consumer and gets no message.
+    /// Waits until the queue has no consumers, no unacknowledged messages and no incoming messages. Returns the number
+    /// of ready messages.
     private func waitUntilUnused() async throws(EndpointError) -> Int {
         let deadline = ContinuousClock.now + Self.patience
-        var before = try await lock.count(queue.name).ready
+        var previousReady = try await lock.count(queue.name).ready
         while true {
             try await sleep(Self.settlingTime)
             let (ready, consumers) = try await lock.count(queue.name)
-            let clients = try await QueueClients.read(queue, isGrowing: ready > before, at: endpoint)
+            let clients = try await QueueClients.read(queue, isGrowing: ready > previousReady, at: endpoint)
             let unacked = try await endpoint.listedQueue(queue, withStatistics: false).messagesUnacknowledged ?? 0
             if consumers == 0, unacked == 0, clients.publishers == nil { return ready }
             let reason =
@@ -196,11 +204,12 @@ package struct Conversion {
             var tally = MoveTally()
             tally.waitsFor = "its clients must stop: \(reason)"
             report(template, tally)
-            before = ready
+            previousReady = ready
         }
     }
 
-    /// The consumer of a killed run may stay for a moment, and holds the first messages.
+    /// Waits until a queue has no consumers. The consumer of a killed run may linger for a moment, holding the messages
+    /// at the head of the queue.
     private func waitForConsumersToLeave(_ id: QueueID) async throws(EndpointError) {
         let deadline = ContinuousClock.now + Self.patience
         while try await lock.count(id.name).consumers > 0 {
@@ -229,9 +238,11 @@ package struct Conversion {
                 $0.destination.exact == queue.name.exact
             }
             if found.type == .quorum {
-                // On the way back, a missing policy was cleared on purpose, perhaps because the queue was full.
+                // The policy was added before the way back began. If it is missing now, the user cleared it on purpose,
+                // perhaps because the queue was full, so do not add it again.
                 if isOnWayBack { return nil }
-                // A client may have declared this queue and filled it. A new length limit would drop the excess.
+                // A client may have declared this queue and filled it. Check that its messages fit, because the
+                // policy's length limit would drop the excess.
                 try await requireRoom(for: try await lock.count(queue.name).ready)
                 try await addPolicy()
                 return nil
@@ -253,7 +264,7 @@ package struct Conversion {
             try await endpoint.declareQueue(vhost: queue.vhost, name: queue.name, settings: plan.record.quorum)
             return nil
         } catch {
-            // After a request without an answer, the broker's state is not known.
+            // Roll back only after a definite refusal. After any other error, the broker's state is unknown.
             switch error {
             case .notBegun, .refused, .noUsableListener, .forbidden: break
             default: throw error
@@ -267,8 +278,8 @@ package struct Conversion {
         try await endpoint.policies(vhost: policy.vhost).contains { $0.id == policy.id }
     }
 
-    /// Adds the new queue's policy, if it needs one. An earlier run may not have come this far, even if the classic queue is
-    /// gone: it can expire, or be deleted by someone else.
+    /// Adds the new queue's policy, if it needs one. A missing classic queue does not prove that an earlier run added
+    /// the policy, because the queue can also expire or be deleted by someone else.
     private func addPolicy() async throws(EndpointError) {
         if let policy = plan.record.policy, try await !exists(policy) { try await endpoint.setPolicy(policy) }
     }
@@ -287,9 +298,10 @@ package struct Conversion {
     /// Moves the messages and the bindings of one queue to the other, and deletes the empty one.
     private mutating func transfer(from source: QueueID, to target: QueueID) async throws(EndpointError) {
         try await connectExchange(to: target)
-        // On the way back the bindings go first, because the messages return through them.
+        // On the way back, move the bindings first, because the messages are routed through them.
         if source == temporary { try await moveBindings(from: source, to: target) }
         _ = try await move(from: source)
+        // Messages may still arrive in the source. Move those too, and retry if they prevent its deletion.
         for attempt in 1...Self.attempts {
             try await moveBindings(from: source, to: target)
             result.late += try await move(from: source)
@@ -325,7 +337,7 @@ package struct Conversion {
         }
     }
 
-    /// Binds before it unbinds, so that no message is without a route.
+    /// Moves the bindings of one queue to another. It binds before it unbinds, so that every message has a route.
     private func moveBindings(from source: QueueID, to target: QueueID) async throws(EndpointError) {
         let bindings = try await bindings(of: source)
         for var binding in bindings {
@@ -346,7 +358,8 @@ package struct Conversion {
         if plan.hasAllowedReaddressing { order.allowsReaddressing = true }
         if source == temporary {
             order.target = .queue(queue.name)
-            // No message may stay in the temporary queue.
+            // Also move messages that were published over another protocol, because the temporary queue must end up
+            // empty.
             order.allowsConversion = true
         }
         var tally = try await mover.move(order, at: endpoint) { [report, order] in report(order, $0) }
@@ -358,16 +371,17 @@ package struct Conversion {
         return tally.moved
     }
 
-    /// Adds the policy before the deletion, so that the queue is missing only between two consecutive requests.
+    /// Deletes the classic queue if it is empty. The new policy is added first, so that the queue is missing only
+    /// between two consecutive requests.
     private func deleteClassicQueue() async throws(EndpointError) {
         try await endpoint.requireNoMessages(in: queue)
         try await addPolicy()
         try await endpoint.deleteQueue(vhost: queue.vhost, name: queue.name, ifEmpty: true, ifUnused: true)
     }
 
-    /// A quorum queue has no `if-empty`, and only its statistics count unacknowledged messages, so this waits for
-    /// statistics that are newer than the last move. The exchange is deleted first, because the queue is what marks a
-    /// conversion as unfinished.
+    /// Deletes the temporary queue and exchange once the queue is empty. A quorum queue does not support `if-empty`,
+    /// and only its statistics count unacknowledged messages, so this waits for statistics that are newer than the last
+    /// move. The exchange is deleted first, because the queue is what marks a conversion as unfinished.
     private func deleteTemporaryQueue() async throws(EndpointError) {
         try await sleep(try await endpoint.capabilities().statisticsInterval)
         let deadline = ContinuousClock.now + Self.patience

@@ -5,8 +5,8 @@ package import WarrenTopology
 
 /// What the conversion of a classic queue to a quorum queue will do, based on the broker's current state.
 package struct ConversionPlan: Sendable {
-    /// What a conversion must remember once the classic queue is deleted. It is kept in an argument of the temporary queue,
-    /// so that any process can finish the work. Brokers ignore arguments that do not begin with `x-`.
+    /// What a conversion must remember once the classic queue is deleted. It is kept in an argument of the temporary
+    /// queue, so that any process can finish the work. Brokers ignore arguments that do not begin with `x-`.
     struct Record: Sendable, Codable {
         static let argument = "warren-conversion"
 
@@ -40,11 +40,12 @@ package struct ConversionPlan: Sendable {
     /// The limits that the conversion will put on the messages in the queue; nil if it adds none.
     private(set) var capacity: QueueBehaviour.Capacity?
 
-    /// The exchanges that its messages cannot keep, because other queues would get copies.
+    /// The exchanges through which the queue's messages cannot be republished, because other queues would get copies.
     private(set) var sharedExchanges: [String] = []
-    /// The permissions that the user needs for the messages to keep their other exchanges.
+    /// The permissions needed to republish the messages through their original exchanges.
     private(set) var permissions: Set<WritePermission> = []
-    /// Whether messages that are in the queue now may lose the route of their retries. The user must confirm that separately.
+    /// Whether messages now in the queue may get a different exchange or routing key ("readdressing"), so that their
+    /// retries no longer reach the queue. The user must confirm that separately.
     package private(set) var readdressesMessages = false
 
     /// Whether the user allowed readdressing in the run that was interrupted.
@@ -58,7 +59,8 @@ package struct ConversionPlan: Sendable {
     /// All sentences, the most important first.
     package var lines: [String] { details.prefix(1) + warnings + details.dropFirst() }
 
-    /// Reads the plans for some queues. A temporary queue stands for the queue that it belongs to.
+    /// Reads the broker's state and plans the conversion of each queue. The ID of a temporary queue selects the queue
+    /// that is being converted through it.
     ///
     /// - Returns: For each queue its plan, or ``EndpointError/notBegun(_:reason:)`` if it cannot be converted.
     /// - Throws: If the broker cannot be read.
@@ -105,6 +107,7 @@ package struct ConversionPlan: Sendable {
     ) throws(EndpointError) {
         self.names = names
         let name = names.queue.name
+        // If the temporary queue exists, an earlier conversion was interrupted.
         if let temporary = topology.behaviour(of: names.temporary.name.exact)?.queue {
             let text = temporary.arguments[Record.argument]?.stringValue ?? ""
             guard let record = try? JSONDecoder().decode(Record.self, from: Data(text.utf8)) else {
@@ -142,8 +145,9 @@ package struct ConversionPlan: Sendable {
             throw .conversion(obstacle)
         }
         record = Record(durable: queue.durable != false, arguments: queue.arguments)
-        // A dead letter arrives with its failed deliveries, so RabbitMQ 4's default limit would drop it the first time
-        // it is returned. A policy is better than an argument, which every client would have to declare.
+        // A dead letter keeps its count of failed deliveries, so RabbitMQ 4's default delivery limit would drop it the
+        // first time it is requeued. Lift the limit for a dead-letter queue, preferably with a policy, because every
+        // client would have to declare an argument.
         let liftsLimit = broker.product == .rabbitMQ && topology.isDeadLetterQueue(name)
         let maySetPolicy = broker.user?.has(.policymaker) != false
         if liftsLimit, !maySetPolicy { record.deliveryLimit = QueueBehaviour.unreachableDeliveryLimit }
@@ -155,10 +159,12 @@ package struct ConversionPlan: Sendable {
             on: broker)
     }
 
+    /// Sets ``sharedExchanges`` and ``permissions``, which are needed to move the messages into the new queue.
     private mutating func planWayBack(of queue: QueueInfo, in topology: VhostTopology) {
         sharedExchanges = topology.sharedExchanges(feeding: queue.name)
         for binding in topology.paths(to: queue.name).values.joined() {
             guard let exchange = topology.exchange(binding.source), exchange.internal != true else { continue }
+            // A message whose routing key is the queue's name can use the default exchange instead.
             guard exchange.type == "fanout" || binding.routingKey.exact != queue.name.exact else { continue }
             permissions.insert(WritePermission(exchange: exchange.name))
         }
@@ -180,6 +186,7 @@ package struct ConversionPlan: Sendable {
                 return obstacle
             }
         }
+        // Check that no policy would make the temporary queue drop or federate messages.
         var temporary = QueueInfo(vhost: names.temporary.vhost, name: names.temporary.name)
         temporary.type = .quorum
         let (policy, definition) = policies.choice(for: temporary)
@@ -212,7 +219,7 @@ package struct ConversionPlan: Sendable {
         func ofQueues(_ policy: PolicyInfo?) -> [String: JSONValue] {
             (policy?.definition ?? [:]).filter { $0.key != "alternate-exchange" }
         }
-        // An operator policy that is only for classic queues is replaced as well.
+        // If the queue's operator policy will no longer apply, the new policy must carry its settings too.
         let limiting = index.matching(queue.id, .classicQueue, isOperator: true).flatMap {
             $0 == index.matching(queue.id, .quorumQueue, isOperator: true) ? nil : $0
         }
@@ -223,7 +230,8 @@ package struct ConversionPlan: Sendable {
         if let next, !next.targets(.classic) || !next.settings(lackedBy: .classic, in: PolicyTable(broker)).isEmpty {
             wanted.merge(ofQueues(next)) { own, _ in own }
         }
-        // The argument wins in a classic queue, but the policy would win in a quorum queue.
+        // `x-overflow` overrides the policy in a classic queue, but the policy would win in a quorum queue. Leave the
+        // setting out of the policy, so that the argument still applies.
         if queue.arguments["x-overflow"] != nil { wanted["overflow"] = nil }
         let keepsSettings = wanted == ofQueues(next)
         if liftsLimit, wanted["delivery-limit"] != -1 {
@@ -239,7 +247,7 @@ package struct ConversionPlan: Sendable {
         if broker.user?.has(.policymaker) == false {
             throw .conversion("it needs a new policy, which requires the policymaker tag")
         }
-        // A policy cannot be empty. This setting changes nothing.
+        // A policy cannot be empty, so add a setting that changes nothing.
         if wanted.isEmpty { wanted["overflow"] = record.quorum.arguments["x-overflow"] ?? "drop-head" }
         let highestPriority = max(old?.priority ?? 0, next?.priority ?? 0)
         record.policy = PolicyInfo(
@@ -259,6 +267,7 @@ package struct ConversionPlan: Sendable {
         return "\(reason), so it gets a policy of its own, \(name): \(listed(wanted))."
     }
 
+    /// Sets ``capacity``, the settings of the temporary queue, and the ``details`` and ``warnings`` for the user.
     private mutating func describe(
         _ queue: QueueInfo, _ policySentence: String?, in topology: VhostTopology, _ policies: PolicyIndex,
         on broker: EndpointCapabilities
@@ -272,8 +281,9 @@ package struct ConversionPlan: Sendable {
         converted.effectivePolicyDefinition = definition
         capacity = QueueBehaviour(converted, on: broker).capacity
 
-        // With a delivery limit, returned messages keep their place. A message whose own TTL ends in the temporary
-        // queue is dead-lettered as before.
+        // The temporary queue gets a delivery limit, because only then do requeued messages keep their position. It
+        // also gets the old dead-letter settings, so that a message whose own TTL ends there is dead-lettered as
+        // before.
         temporary = QueueSettings(
             type: .quorum, arguments: ["x-delivery-limit": .integer(QueueBehaviour.unreachableDeliveryLimit)])
         temporary.arguments["x-dead-letter-exchange"] = old.deadLetterExchange.map(JSONValue.string)
@@ -331,8 +341,8 @@ package struct ConversionPlan: Sendable {
             "The messages pass through a temporary queue, \(names.temporary.name).",
             "Each message comes back through its own exchange, "
                 + "if that leads to this queue alone, so bind no other queue to it meanwhile. A CC header becomes CC-moved, and its keys still route dead letters.",
-            // The clients that published such messages have been stopped, and most messages do not show their protocol,
-            // so this is always mentioned.
+            // Always warn about other protocols, because they cannot be ruled out: the publishers have been stopped,
+            // and most messages do not show their protocol.
             broker.product == .rabbitMQ
                 ? "The messages are moved over AMQP 0-9-1. Any that were published over AMQP 1.0 or MQTT may lose fields, such as "
                     + "their subject or expiry time." : nil,

@@ -48,7 +48,7 @@ package struct ConversionResult: Hashable, Sendable {
         ].compactMap { $0 } + moveCaveats.clauses + atRisk.map(\.clause)
     }
 
-    /// The result, to follow the queue's name.
+    /// The result as text, which is displayed after the queue's name.
     package var words: String {
         let done =
             outcome == .unchanged

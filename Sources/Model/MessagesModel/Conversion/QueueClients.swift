@@ -4,12 +4,12 @@ import WarrenManagementModel
 /// The clients that use a queue, according to the broker's statistics, which are a few seconds old.
 struct QueueClients {
     private(set) var consumers: [String] = []
-    /// Nil if nothing is published to the queue. Brokers do not report who publishes to a queue, so these are all clients
-    /// that publish in its vhost.
+    /// The clients that may be publishing to the queue; nil if it receives no messages. Brokers do not report who
+    /// publishes to a queue, so these are all clients that publish in its vhost.
     private(set) var publishers: [String]?
 
-    /// Pass `isGrowing` if the queue is known to receive messages. They may be dead letters, which the statistics do
-    /// not count as publishes.
+    /// Reads a queue's clients. Pass `isGrowing` if the queue is known to receive messages, because those may be dead
+    /// letters, which the statistics do not count as publishes.
     static func read(
         _ id: QueueID, isGrowing: Bool = false, at endpoint: any Inspecting
     ) async throws(EndpointError) -> QueueClients {
@@ -34,7 +34,7 @@ struct QueueClients {
             publishers: getsMessages ? publishing : nil)
     }
 
-    /// "it is consumed by …"; nil if it has no clients.
+    /// The clients as text, such as "it is consumed by …"; nil if the queue has none.
     var words: String? {
         func names(_ clients: [String]) -> String { Figures.some(Set(clients).sorted()) }
         let parts = [

@@ -1,8 +1,8 @@
-import WarrenPanelKit
-import WarrenTerminal
 import Foundation
 import Testing
 import WarrenConfig
+import WarrenPanelKit
+import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenQueuePanels

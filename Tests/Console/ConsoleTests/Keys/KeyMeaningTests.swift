@@ -1,7 +1,7 @@
+import Testing
 import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal
-import Testing
 
 @testable import WarrenConsoleApp
 @testable import WarrenQueuePanels

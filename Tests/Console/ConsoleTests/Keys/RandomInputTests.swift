@@ -1,10 +1,10 @@
+import Testing
+import WarrenBasics
+import WarrenConfig
 import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenPanelKit
-import WarrenBasics
 import WarrenTerminal
-import Testing
-import WarrenConfig
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp

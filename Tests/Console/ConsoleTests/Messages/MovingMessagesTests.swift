@@ -1,10 +1,10 @@
+import Foundation
+import Testing
 import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenManagementModel
-import WarrenTerminal
-import Foundation
-import Testing
 import WarrenMessagesModel
+import WarrenTerminal
 import WarrenTopology
 
 @testable import WarrenChanges

@@ -1,8 +1,8 @@
+import Foundation
+import Testing
 import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal
-import Foundation
-import Testing
 
 @testable import WarrenChanges
 @testable import WarrenClientPanels

@@ -1,8 +1,8 @@
-import WarrenManagementModel
-import WarrenPanelKit
-import WarrenMonitor
-import WarrenTerminal
 import Testing
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenChanges

@@ -1,7 +1,7 @@
-import WarrenPanelKit
-import WarrenConsoleKit
-import WarrenTerminal
 import Testing
+import WarrenConsoleKit
+import WarrenPanelKit
+import WarrenTerminal
 
 @testable import WarrenConsoleApp
 

@@ -1,10 +1,10 @@
-import WarrenConsoleKit
-import WarrenManagementModel
-import WarrenTerminal
 import Testing
 import WarrenConfig
+import WarrenConsoleKit
 import WarrenDrillModel
+import WarrenManagementModel
 import WarrenMessagesModel
+import WarrenTerminal
 
 @testable import WarrenAdminPanels
 @testable import WarrenChanges

@@ -1,6 +1,6 @@
+import Testing
 import WarrenManagementModel
 import WarrenPanelKit
-import Testing
 
 @testable import WarrenAdminPanels
 @testable import WarrenConsoleApp

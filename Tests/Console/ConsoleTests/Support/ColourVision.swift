@@ -1,5 +1,5 @@
-import WarrenConsoleKit
 import Foundation
+import WarrenConsoleKit
 
 @testable import WarrenConsoleApp
 

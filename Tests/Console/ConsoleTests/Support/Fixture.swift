@@ -1,9 +1,9 @@
-import WarrenManagementModel
-import WarrenPanelKit
-import WarrenConsoleKit
-import WarrenTerminal
 import Testing
 import WarrenConfig
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenTerminal
 
 @testable import WarrenChanges
 @testable import WarrenConsoleApp

@@ -1,10 +1,10 @@
-import WarrenManagementModel
-import WarrenPanelKit
-import WarrenTerminal
 import Foundation
 import Testing
 import WarrenAMQP
+import WarrenManagementModel
 import WarrenMessagesModel
+import WarrenPanelKit
+import WarrenTerminal
 
 @testable import WarrenChanges
 @testable import WarrenConsoleApp

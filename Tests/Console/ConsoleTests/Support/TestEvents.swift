@@ -1,10 +1,10 @@
-import WarrenManagementModel
-import WarrenPanelKit
-import WarrenMonitor
 import Foundation
 import WarrenChanges
 import WarrenDrillModel
+import WarrenManagementModel
 import WarrenMessagesModel
+import WarrenMonitor
+import WarrenPanelKit
 
 @testable import WarrenAdminPanels
 @testable import WarrenConsoleApp

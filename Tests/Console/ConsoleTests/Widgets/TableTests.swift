@@ -1,5 +1,5 @@
-import WarrenTerminal
 import Testing
+import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenConsoleKit

@@ -1,5 +1,5 @@
-import WarrenManagementModel
 import WarrenAMQP
+import WarrenManagementModel
 
 @testable import WarrenChanges
 @testable import WarrenConsoleApp

@@ -1,19 +1,21 @@
 internal import WarrenBasics
 internal import WarrenRaft
 
-/// Members of Raft groups that start here while the node runs: members that an operator has added, and members that
-/// replace one that lost its data.
+/// Starts new members of Raft groups on a running node: members that an operator has added, and members that replace a
+/// member that lost its data.
 ///
-/// A node that has lost a member's data does not know which member that was. So it answers every message to the lost
-/// member with the incarnation that a new member must have. This incarnation contains the number of the node's start,
-/// so no earlier member can have had it. The leader then adds a member with that incarnation, and the member starts
-/// here.
+/// A node that has lost a member's data has also lost that member's identity. So the node answers every message for the
+/// lost member with the incarnation that a replacement must have. That incarnation is derived from the node's own
+/// incarnation, so no earlier member can have had it. The leader then adds a member with that incarnation, and this
+/// node starts the member.
 extension Node {
-    /// The lowest incarnation of members that replace a lost one during this start of the node. Every other start has a
-    /// range of its own. A member that an operator adds has an index of its log as its incarnation, which is far lower.
+    /// The lowest incarnation that a replacement for a lost member may have during this run of the node. Each run has
+    /// its own range. The ranges cannot collide with members that an operator adds, whose incarnation is a log index
+    /// and therefore far lower.
     var newIncarnations: UInt64 { 1 << 62 | incarnation << 8 }
 
-    /// The member here that a message is for, started now if necessary; nil if there is none.
+    /// The replica on this node that a message is addressed to, which is started now if necessary; nil if there is
+    /// none.
     func replica(for message: RaftMessage) -> RaftReplica? {
         guard message.to.node == number else { return nil }
         let replica = replicas[message.group]
@@ -22,7 +24,8 @@ extension Node {
             refuse(message, replica)
             return nil
         }
-        // No member of a queue starts before the groups in the journal have been assigned.
+        // A queue's member must not start while `storedGroups` is held, because the Raft records recovered from the
+        // journal have not been assigned to their queues yet.
         if message.group == RaftRecord.metadata {
             if replica?.isLost == true { cluster?.metadata.begin(as: message.to) }
         } else if !storedGroups.isHeld, let queue = quorum.queue(QuorumMember.queue(of: message.group)),
@@ -33,8 +36,8 @@ extension Node {
         return replicas[message.group].flatMap { $0.group.member == message.to ? $0 : nil }
     }
 
-    /// Whether a new member may replace the present one. A lost member is replaced only by an incarnation that this
-    /// start has asked for.
+    /// Whether a new member may replace the present one. A lost member is replaced only by an incarnation that the node
+    /// has requested since it last started.
     private func mayBegin(_ member: MemberID, after replica: RaftReplica) -> Bool {
         if replica.isLost {
             return member.incarnation >= newIncarnations && member.incarnation > replica.group.member.incarnation
@@ -44,8 +47,8 @@ extension Node {
 
     /// Tells the sender that the member it wrote to is gone, and which incarnation a new member must have.
     private func refuse(_ message: RaftMessage, _ replica: RaftReplica) {
-        let known = replica.group.member.incarnation
-        let wanted = replica.isLost ? max(newIncarnations, known + 1) : known
+        let current = replica.group.member.incarnation
+        let wanted = replica.isLost ? max(newIncarnations, current + 1) : current
         guard message.to.incarnation < wanted else { return }
         cluster?.send(
             MemberLoss(member: message.to.incarnation, wanted: wanted).encoded(), .memberLost, group: message.group,
@@ -53,7 +56,7 @@ extension Node {
     }
 }
 
-/// Says that a node no longer has a member.
+/// The payload of a `memberLost` frame, which reports that a Raft member no longer exists on the sending node.
 ///
 ///     0   member           8 bytes   its incarnation
 ///     8   wanted           8 bytes   the incarnation of the member that may replace it

@@ -11,8 +11,8 @@ internal import WarrenRaft
 ///     raftSnapshot    group 8 | index 8 | term 8 | offset 8 | flags 1 | voters 4 | learners 4 | members | bytes
 ///     a member        node 4 | incarnation 8, or 4 without the flag for long members, as earlier versions wrote
 ///
-/// A `raftWrite` replaces all entries stored before, from its first index on. A snapshot takes effect once its last
-/// piece has been written.
+/// A `raftWrite` replaces all previously stored entries whose index is at least its first index. A snapshot takes
+/// effect once its last piece has been written.
 enum RaftRecord {
     /// The number of the metadata group.
     static let metadata: UInt64 = 1
@@ -30,24 +30,27 @@ enum RaftRecord {
         static let member = WriteFlags(rawValue: 8)
         /// The member here has lost its data and must not run again.
         static let lost = WriteFlags(rawValue: 16)
+        /// Members are written with 8-byte incarnations. Earlier versions wrote 4 bytes.
         static let longMembers = WriteFlags(rawValue: 32)
-        /// Only for the metadata: members of the node's other groups may have lost data, and have not been marked as
-        /// lost yet.
+        /// Only for the metadata group: the node's members of other groups may have lost data and still need to be
+        /// marked as lost.
         static let othersLost = WriteFlags(rawValue: 64)
-        /// Those members have been marked as lost. The record holds nothing else.
+        /// Clears `othersLost`: the members of the other groups have now been marked as lost. The record holds nothing
+        /// else.
         static let othersTold = WriteFlags(rawValue: 128)
     }
 
     fileprivate static let lastPieceFlag: UInt8 = 1
     fileprivate static let longMembersFlag: UInt8 = 2
-    /// Group, flags and first index.
+    /// The length of the fixed fields of a `raftWrite`: group, flags and first index.
     private static let writeBytes = 8 + 1 + 8
     private static let memberBytes = 12
     private static let hardStateBytes = 8 + memberBytes
-    /// Index, term, kind and size of an entry.
+    /// The length of an entry's header: index, term, kind and size.
     private static let entryBytes = 8 + 8 + 1 + 4
 
-    /// Writes a `raftWrite` straight into the journal. It names the member only if earlier records do not.
+    /// Writes a `raftWrite` straight into the journal. Pass `member` only if earlier records do not already identify
+    /// the member.
     static func append(
         group: UInt64, of member: MemberID? = nil, _ more: WriteFlags = [], hardState: HardState?, firstIndex: UInt64,
         _ entries: some Collection<RaftEntry>, to journal: inout Journal
@@ -99,7 +102,8 @@ enum RaftRecord {
         append(group: metadata, .othersTold, hardState: nil, firstIndex: 1, EmptyCollection(), to: &journal)
     }
 
-    /// Writes the new bytes of a snapshot into the journal. Only the last piece may be shorter than the others.
+    /// Appends the bytes of `snapshot` from `offset` on to the journal in pieces, and advances `offset`. Only the last
+    /// piece may be short, so a remainder is held back until `isWhole` says that the snapshot is complete.
     static func append(
         group: UInt64, _ mark: SnapshotMark, _ snapshot: [UInt8], from offset: inout Int, isWhole: Bool,
         to journal: inout Journal
@@ -139,9 +143,9 @@ enum RaftRecord {
 struct StoredGroups {
     private(set) var groups: [UInt64: StoredGroup] = [:]
 
-    /// The records must not be used yet, and their segments must not be removed.
+    /// Whether the records are on hold: they must not be used yet, and their segments must not be removed.
     var isHeld = false
-    /// Damaged parts of the journal were skipped: records of any group may be missing.
+    /// Whether damaged parts of the journal were skipped, so that records of any group may be missing.
     var isSalvaged = false
 
     /// Reads a `raftWrite` of a segment; false if it is malformed.
@@ -169,11 +173,12 @@ struct StoredGroup {
     /// The index of the first entry in each segment, in order.
     private var segments: [(segment: UInt64, first: UInt64)] = []
 
+    /// The member that the records explicitly name, if any.
     private var named: MemberID?
     /// The member here has lost its data, and no new one has started since.
     private(set) var isLost = false
-    /// Only for the metadata: members of the node's other groups may have lost data, and have not been marked as lost
-    /// yet.
+    /// Only for the metadata group: whether the node's members of other groups may have lost data and still need to be
+    /// marked as lost.
     private(set) var areOthersLost = false
 
     /// The member that these records belong to; nil if they say that the node is not a member.
@@ -182,7 +187,8 @@ struct StoredGroup {
         let memberships = [snapshot?.mark.membership].compactMap { $0 } + logged
         guard let latest = memberships.last else { return named ?? MemberID(node: node) }
         guard let named else { return (latest.voters + latest.learners).last { $0.node == node } }
-        // The log of a new member may not have reached the entry that added it.
+        // Being absent from the latest membership does not prove removal, because a new member's log may not yet
+        // contain the entry that added it.
         let wasRemoved = !latest.contains(named) && memberships.contains { $0.contains(named) }
         return wasRemoved ? nil : named
     }
@@ -222,7 +228,8 @@ struct StoredGroup {
             guard let term = reader.uint64(), let member = reader.member(isLong: isLong) else { return false }
             hardState = HardState(term: term, vote: flags.contains(.vote) ? member : nil)
         }
-        // Searches from the end: usually no entry is removed, and there may be very many.
+        // Remove the entries that this write replaces. Search from the end, because the log may be very long and
+        // usually nothing is removed.
         entries.removeLast(entries.count - (entries.lastIndex { $0.index < first }.map { $0 + 1 } ?? 0))
         segments.removeLast(segments.count - (segments.lastIndex { $0.first < first }.map { $0 + 1 } ?? 0))
         if segments.last?.segment != segment { segments.append((segment, first)) }
@@ -262,8 +269,9 @@ struct StoredGroup {
     /// missing.
     func state(beginning membership: Membership) throws(GroupUnreadable) -> StoredState {
         let base = snapshot?.mark ?? .beginning(membership)
-        // A snapshot from the leader may have replaced the entries. The member must know that, to replace them in the
-        // journal too: otherwise the next start would discard the entries that follow the snapshot with them.
+        // Pass on the entries even if a snapshot from the leader has made them obsolete, so that the member overwrites
+        // them in the journal too. Otherwise the next start would discard them together with the valid entries that
+        // follow the snapshot.
         let state = StoredState(hardState: hardState, snapshot: base, entries: entries)
         guard let damage = state.damage else { return state }
         let segment = segments.last { $0.first <= damage.index }?.segment ?? 0

@@ -12,7 +12,7 @@ extension RaftReplica {
         node.store.whenDurable(.raft(self, .written(ticket: write.ticket)))
     }
 
-    /// Writes that this member is a new one.
+    /// Records in the journal that a new member starts here, so that earlier records of the group are ignored.
     func journalBeginning() {
         node.store.appendRecords {
             RaftRecord.appendBeginning(group: group.id, of: group.member, othersLostFlag, to: &$0)
@@ -26,7 +26,7 @@ extension RaftReplica {
 
     private var othersLostFlag: RaftRecord.WriteFlags { areOthersLost ? .othersLost : [] }
 
-    /// The members of the node's other groups have been marked as lost.
+    /// Records in the journal that the members of the node's other groups have been marked as lost.
     func othersAreTold() {
         areOthersLost = false
         node.store.appendRecords { RaftRecord.appendTold(to: &$0) }
@@ -71,9 +71,9 @@ extension RaftReplica {
 
     // MARK: Taking
 
-    /// Writes everything that the group needs from the journal again, so that older segments can be removed: a snapshot
-    /// of the state machine, the hard state, and the entries that are not applied yet. A large snapshot takes several
-    /// ticks. Pass `hasRoom` if the disk is already known to have room for it.
+    /// Rewrites the group's state at the end of the journal, so that older segments can be removed. That state is a
+    /// snapshot of the state machine, the hard state, and the entries that are not applied yet. A large snapshot takes
+    /// several ticks. Pass `hasRoom` if the disk is already known to have room for the snapshot.
     func writeSnapshot(hasRoom: Bool = false) {
         guard !isSnapshotPending, !isInstalling, writing == nil, !isCarryingOut, !group.needsFlush, output.isEmpty,
             !hasEnded, isLost || hasRoom || node.store.space.mayCopy(neededBytes)
@@ -95,7 +95,7 @@ extension RaftReplica {
             mark: SnapshotMark(
                 position: LogPosition(index: index, term: term), membership: group.membership(at: index)),
             slices: machine.snapshot(at: index), floor: floor)
-        // Every slice must show the state at this index, whenever it is written.
+        // Stop applying entries, because all slices must show the state at `index`, even those written in later ticks.
         group.setApplyingHeld(true)
         continueSnapshot()
         // An idle group has no alarm, so nothing else would ask for the next slice.
@@ -104,13 +104,13 @@ extension RaftReplica {
 
     /// Writes the next slice of a snapshot, unless too much of the snapshot is waiting for the disk. Other queues may
     /// keep the disk busy all the time, and this group applies nothing until the last slice is written. So the snapshot
-    /// continues on a busy disk too, with a smaller share.
+    /// continues on a busy disk too, but with fewer bytes in flight.
     func continueSnapshot() {
         guard var slice = writing else { return }
         if slice.end <= node.store.journal.durable { slice.durable = slice.journaled }
-        let share = node.store.isBusy ? Limits.busySnapshotPendingBytes : Limits.rewritingPendingBytes
-        guard slice.journaled - slice.durable < share else { return }
-        // Leaves one reference to the bytes, so that appending does not copy them.
+        let maxPendingBytes = node.store.isBusy ? Limits.busySnapshotPendingBytes : Limits.rewritingPendingBytes
+        guard slice.journaled - slice.durable < maxPendingBytes else { return }
+        // Make `slice` the only owner of the bytes, so that appending to them does not trigger a copy.
         writing = nil
         let isWhole = slice.slices(&slice.bytes, max(1, node.configuration.snapshotSliceBytes))
         node.store.appendRecords {
@@ -158,7 +158,7 @@ extension RaftReplica {
             RaftRecord.append(
                 group: group.id, piece.mark, arriving, from: &journaled, isWhole: true, to: &$0)
         }
-        // No snapshot of this node may start now: it would replace the leader's in the journal.
+        // This node must not start a snapshot of its own now, because that would replace the leader's in the journal.
         isInstalling = true
         node.store.whenDurable(.raft(self, .arrived(piece.mark, bytes: arriving)))
         arriving = []

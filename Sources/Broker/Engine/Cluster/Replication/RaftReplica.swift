@@ -4,18 +4,18 @@ internal import WarrenRaft
 protocol ReplicatedMachine: AnyObject {
     /// Applies one committed entry. All entries come in order, including those that are not commands.
     func apply(_ entry: RaftEntry)
-    /// The state after the entry at `index`, which was applied last, in slices. Nothing is applied before the last
-    /// slice has been written.
+    /// Returns a function that produces a snapshot in slices. `index` is the entry that was applied last. No entry is
+    /// applied until the last slice has been written.
     func snapshot(at index: UInt64) -> SnapshotSlices
-    /// The last slice has been written, and nothing was applied since the first.
+    /// Called when the last slice of a snapshot has been written. No entry has been applied since the first slice.
     func snapshotWritten(_ snapshot: [UInt8])
     /// Replaces the state with a snapshot of another member.
     func install(_ snapshot: [UInt8]) throws(SnapshotUnreadable)
-    /// The leader has changed; there may be none.
+    /// Called when the leader has changed, or has been lost.
     func leaderChanged()
-    /// The members of the group have changed.
+    /// Called when the members of the group have changed.
     func membershipChanged()
-    /// This member was removed from the group, and the others no longer need it.
+    /// Called when this member has been removed from the group, and the others no longer need it.
     func removed()
     /// Called before each flush of the group.
     func prepareFlush()
@@ -49,40 +49,43 @@ struct SnapshotUnreadable: Error {}
 final class RaftReplica {
     /// Unowned: the node outlives everything it owns.
     unowned(unsafe) let node: Node
-    /// Owns the replica. Weak, because the machine may be freed first, with its queue or its node.
+    /// The state machine, which owns this replica. Weak, because the machine may be freed first, with its queue or its
+    /// node.
     private(set) weak var machine: (any ReplicatedMachine)?
     var group: RaftGroup
     var output = RaftOutput()
+    /// The buffer that `carryOut` swaps with `output`, so that both allocations are reused.
     private var spare = RaftOutput()
-    /// The group's output is being carried out. No snapshot may start, because the machine is between two log indexes.
+    /// Whether `carryOut` is running. No snapshot may start meanwhile, because the machine is between two log indexes.
     private(set) var isCarryingOut = false
-    /// The last ticket that the journal has synced, and the last one that was reported to the group.
+    /// The ticket (a write's sequence number) of the last write that the journal has synced, and the last such ticket
+    /// that was reported to the group.
     private var persisted: UInt64 = 0
     private var reported: UInt64 = 0
     /// Durable snapshots, oldest first. The last one is current, but a follower may still need an earlier one.
     var snapshots: [(index: UInt64, bytes: [UInt8])] = []
-    /// A snapshot that this node has taken is on its way to the disk.
+    /// Whether a snapshot that this node has taken is waiting to become durable.
     var isSnapshotPending = false
-    /// A snapshot from the leader is on its way to the disk, perhaps behind one that this node has taken.
+    /// Whether a snapshot from the leader is waiting to become durable, possibly queued behind one of this node's own.
     var isInstalling = false
     /// The snapshot that is being written, one slice a tick. Meanwhile no entry is applied.
     var writing: SnapshotWriting?
-    /// The first part of a snapshot that the leader is sending.
+    /// The bytes received so far of a snapshot that the leader is sending.
     var arriving: [UInt8] = []
     /// The first segment that the journal must keep for the group.
     var floor: UInt64
-    /// Whether `Replicas` has it in its list of replicas with work to do.
+    /// Whether `Replicas` has this replica in its list of replicas with work to do.
     var isAwake = false
-    /// The deadlines for which the node has an alarm, the next one last.
+    /// The deadlines for which the node has an alarm, ordered so that the earliest is last.
     var alarms: [UInt64] = []
-    /// The replica was removed: its queue is deleted, or another member has taken its place.
+    /// Whether the replica was removed, because its queue was deleted or another member has taken its place.
     var hasEnded = false
-    /// The member here is gone: it was removed, or it has lost its data. It must not run again, because it no longer
-    /// knows its vote (Raft §5.2). It only tells senders that it is lost, and a new member may take its place (thesis
-    /// §4.2.1).
+    /// Whether this member was removed from the group or has lost its data. A lost member must not run again, because
+    /// it no longer knows how it voted (Raft §5.2). It only tells senders that it is lost, so that a new member can
+    /// take its place (Raft thesis §4.2.1).
     private(set) var isLost = false
-    /// Only for the metadata: members of the node's other groups may have lost data, and have not been marked as lost
-    /// yet.
+    /// Only for the metadata group: whether the node's members of other groups may have lost data and still need to be
+    /// marked as lost.
     var areOthersLost = false
 
     /// - Parameter floor: The first segment that may hold records of the group.
@@ -100,11 +103,11 @@ final class RaftReplica {
     var isLeader: Bool { group.role == .leader }
     /// About how many bytes of the journal the group needs.
     var neededBytes: Int {
-        let waiting = Int(clamping: group.lastPosition.index - group.appliedIndex)
-        return (machine?.snapshotBytes ?? 0) + waiting * Limits.fetchedOverhead
+        let unappliedEntries = Int(clamping: group.lastPosition.index - group.appliedIndex)
+        return (machine?.snapshotBytes ?? 0) + unappliedEntries * Limits.fetchedOverhead
     }
 
-    /// About how many bytes of the snapshot under way the journal still lacks.
+    /// About how many bytes of the snapshot in progress have yet to be written to the journal.
     var unwrittenBytes: Int { writing.map { max(0, neededBytes - $0.journaled) } ?? 0 }
 
     /// Memory of its snapshots, in bytes.
@@ -170,7 +173,7 @@ final class RaftReplica {
         wake()
     }
 
-    /// Promotes learners that have caught up to voters. If a learner replaces a member that has lost its data, that
+    /// Makes a learner a voter once it has caught up. If a learner replaces a member that has lost its data, that
     /// member is removed first.
     func promoteLearners() {
         let membership = group.membership
@@ -181,8 +184,8 @@ final class RaftReplica {
         }
     }
 
-    /// A node has lost its member: the leader adds a new one, with the incarnation that the node has asked for. The new
-    /// member starts as a learner, so that it has no vote before it has caught up.
+    /// On the leader, adds a replacement for a lost member, with the incarnation that the member's node has asked for.
+    /// The new member starts as a learner, so that it has no vote before it has caught up.
     func replace(_ lost: MemberID, by incarnation: UInt64) {
         let members = group.membership.voters + group.membership.learners
         guard isLeader, members.contains(lost), lost.incarnation < incarnation,
@@ -233,6 +236,7 @@ final class RaftReplica {
     private func carryOut(for machine: any ReplicatedMachine) {
         isCarryingOut = true
         defer { isCarryingOut = false }
+        // The calls below may produce new output, so work on the swapped-out buffer while `output` collects that.
         swap(&output, &spare)
         for write in spare.writes { journal(write, spare.entries(of: write)) }
         for message in spare.messages { node.cluster?.send(message) }

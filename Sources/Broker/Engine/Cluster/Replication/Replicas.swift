@@ -2,8 +2,8 @@ internal import HeapModule
 internal import WarrenJournal
 internal import WarrenRaft
 
-/// All members of Raft groups on a node, including the metadata's. Members without work cost nothing, however many
-/// there are.
+/// All members of Raft groups on a node, including the metadata's. A tick visits only the members that have work to do,
+/// so idle members cost no time.
 final class Replicas {
     private struct Alarm: Comparable {
         let deadline: UInt64
@@ -15,15 +15,15 @@ final class Replicas {
     }
 
     private var byGroup: [UInt64: RaftReplica] = [:]
-    /// In ascending order of their groups.
+    /// The replicas, sorted by group id.
     private(set) var all: [RaftReplica] = []
-    /// Replicas with work to do, in the order in which they got it.
+    /// Replicas with work to do, in the order in which they were woken.
     private var awake: [RaftReplica] = []
     private var alarms = Heap<Alarm>()
     var alarmCount: Int { alarms.count }
     /// About how many alarms belong to replicas that were removed.
     private var staleAlarms = 0
-    /// Up to this many stale alarms are left in the heap, however small it is.
+    /// The heap is not rebuilt for this many stale alarms or fewer, even if they make up most of it.
     private static let staleAlarmsTolerated = 1024
     /// The other nodes that can be reached, ascending, and the incarnation of each.
     private(set) var upNodes: [UInt32] = []
@@ -59,14 +59,14 @@ final class Replicas {
         awake.append(replica)
     }
 
-    /// A node can be reached now.
+    /// Tells all replicas that a node can be reached now.
     func peerUp(_ peer: UInt32, incarnation: UInt64) {
         incarnations[peer] = incarnation
         if !upNodes.contains(peer) { upNodes = (upNodes + [peer]).sorted() }
         for replica in all { replica.peerUp(peer) }
     }
 
-    /// A node cannot be reached any more.
+    /// Tells all replicas that a node can no longer be reached.
     func peerDown(_ peer: UInt32) {
         upNodes.removeAll { $0 == peer }
         incarnations[peer] = nil
@@ -115,20 +115,22 @@ final class Replicas {
     /// The first segment that the journal must keep for the groups; nil without any.
     var floor: UInt64? { all.map(\.floor).min() }
 
-    /// Writes snapshots of the groups that need segments up to this one, if that takes far less space than it frees.
+    /// Snapshots the groups that still have records in `segment` or earlier, so that those segments can be removed.
+    /// Does nothing unless the snapshots are far smaller than `bytes`, the space that would be freed.
     func rewrite(through segment: UInt64, freeing bytes: Int) {
         let old = all.filter { $0.floor <= segment }
-        let needed = old.reduce(0) { $0 + $1.neededBytes }
-        guard let node = old.first?.node, bytes > needed * Limits.snapshotGain else { return }
+        let totalBytes = old.reduce(0) { $0 + $1.neededBytes }
+        guard let node = old.first?.node, bytes > totalBytes * Limits.snapshotGain else { return }
         // Small snapshots are written even on a nearly full disk, which would otherwise stay full.
-        let areSmall = needed < node.configuration.segmentBytes / 4
-        var room = areSmall ? Int.max : node.store.space.roomForCopies
+        let areSmall = totalBytes < node.configuration.segmentBytes / 4
+        var availableBytes = areSmall ? Int.max : node.store.space.roomForCopies
         for replica in old {
             let size = replica.neededBytes
-            guard size < room else { continue }
-            room -= size
+            guard size < availableBytes else { continue }
+            availableBytes -= size
             replica.writeSnapshot(hasRoom: true)
-            // The others follow when the disk has caught up: this is called after each write.
+            // Stop while the disk is busy. This method is called after each write, so the other groups get their turn
+            // later.
             guard !node.store.isBusy else { return }
         }
     }

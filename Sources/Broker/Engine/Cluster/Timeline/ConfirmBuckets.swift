@@ -1,21 +1,22 @@
 internal import WarrenManagementModel
 
-/// Counts in a ring of buckets of 10 ms each, which goes a little further back than a timeline.
+/// Counts confirms in a ring buffer of 10 ms buckets. The ring covers a little more than the longest timeline.
 struct ConfirmBuckets {
     private static let width = UInt64(ClusterTimeline.bucketMilliseconds) * 1_000_000
     private static let count = (ClusterTimeline.secondsMax + 1) * 1000 / ClusterTimeline.bucketMilliseconds
-    /// By the bucket's number; empty until something is counted.
+    /// The counts, indexed by bucket number modulo the ring's size. Empty until something is counted.
     private var counts: [UInt32] = []
     /// The number of the newest bucket.
     private var newest: UInt64 = 0
 
-    /// Adds to the bucket of this moment.
+    /// Adds `count` to the bucket that contains `now`.
     mutating func add(_ count: Int, at now: Instant) {
         let bucket = now.nanoseconds / Self.width
         if counts.isEmpty {
             counts = [UInt32](repeating: 0, count: Self.count)
             newest = bucket
         }
+        // Clear the slots that are reused for the buckets since the last call.
         if bucket > newest {
             let passed = min(bucket - newest, UInt64(Self.count))
             for place in bucket - passed + 1...bucket { counts[Int(place % UInt64(Self.count))] = 0 }

@@ -10,7 +10,7 @@ package final class TimelineRecorder {
     /// One watched queue.
     private struct Watch {
         let id: QueueID
-        /// The id of the queue; nil while it is not declared.
+        /// The engine's numeric id of the queue (`Queue.id`); nil while the queue is not declared.
         var number: UInt64?
         var confirms = ConfirmBuckets()
         /// The leader as far as this node knows; only for a quorum queue.
@@ -24,7 +24,6 @@ package final class TimelineRecorder {
         var count: Int
     }
 
-    /// Whether any queue is watched.
     @exclusivity(unchecked) private(set) var isWatching = false
     private var watches: [Watch] = []
     private var waiting: [Waiting] = []
@@ -39,7 +38,7 @@ package final class TimelineRecorder {
 
     // MARK: Recording
 
-    /// The node has started again: forgets the publishes that waited and the leaders.
+    /// Called when the node starts. Forgets the unconfirmed publishes and the leaders of its previous run.
     func begin() {
         waiting = []
         leader = nil
@@ -49,14 +48,14 @@ package final class TimelineRecorder {
         }
     }
 
-    /// A queue was declared.
+    /// Records the numeric id of a newly declared queue, if that queue is watched.
     func declared(_ number: UInt64, vhost: String, name: String) {
         guard isWatching else { return }
         let place = watches.firstIndex { $0.id.name.exact == name.exact && $0.id.vhost.exact == vhost.exact }
         if let place { watches[place].number = number }
     }
 
-    /// Publishes of a queue have been confirmed to clients.
+    /// Records that `count` publishes to a queue have been confirmed to clients.
     package func confirmed(queue number: UInt64, count: Int, at now: Instant) {
         guard let place = watches.firstIndex(where: { $0.number == number }) else { return }
         watches[place].confirms.add(count, at: now)
@@ -67,7 +66,8 @@ package final class TimelineRecorder {
         candidates.map(\.id).filter { id in watches.contains { $0.number == id } }
     }
 
-    /// A publish in confirm mode has gone to queues.
+    /// Records a publish in confirm mode. Its confirm is counted now, or when the journal is durable if the publish
+    /// must wait for the disk.
     func published(to queues: [Queue], _ outcome: PublishOutcome, in node: Node) {
         guard outcome != .refused else { return }
         for queue in queues {
@@ -86,8 +86,8 @@ package final class TimelineRecorder {
         }
     }
 
-    /// The mirrors of a queue led here have stored a channel's publish. It is confirmed when this node's disk has it
-    /// too.
+    /// Records that the mirrors have stored a publish to a queue that this node leads. The confirm is counted once the
+    /// publish is on this node's disk too.
     func mirrored(_ queue: Queue, for channel: Channel) {
         // The publish of another node's client is recorded by that node.
         guard !channel.connection.isRelay else { return }
@@ -96,7 +96,7 @@ package final class TimelineRecorder {
             to: [queue], node.store.journal.appended > node.store.journal.durable ? .mustBeDurable : .settled, in: node)
     }
 
-    /// The journal is durable up to a position.
+    /// Counts the confirms of the publishes that waited for the journal to be durable up to `position`.
     func becameDurable(_ position: JournalPosition, at now: Instant) {
         guard !waiting.isEmpty else { return }
         let count = waiting.firstIndex { $0.position > position } ?? waiting.count
@@ -104,7 +104,7 @@ package final class TimelineRecorder {
         waiting.removeFirst(count)
     }
 
-    /// The leader of the metadata has changed. A nil `name` means that there is no leader. Only the new leader records
+    /// Records a change of the metadata leader. A nil `name` means that there is no leader. Only the new leader records
     /// its election, because the others may learn of it much later.
     func metadataLeader(_ name: String?, isSelf: Bool, term: UInt64, at now: Instant) {
         if let name {
@@ -124,7 +124,7 @@ package final class TimelineRecorder {
                 text: "of the metadata"))
     }
 
-    /// The leader of a quorum queue has changed. A nil `name` means that there is no leader. `waiting` counts the
+    /// Records a change of a quorum queue's leader. A nil `name` means that there is no leader. `waiting` counts the
     /// publishes of this node's clients that wait for the queue.
     func queueLeader(
         of number: UInt64, _ name: String?, isSelf: Bool, term: UInt64, waiting: @autoclosure () -> Int, at now: Instant
@@ -147,7 +147,7 @@ package final class TimelineRecorder {
         }
     }
 
-    /// The member of a quorum queue on another node has caught up.
+    /// Records that a quorum queue's member on the node `name` has caught up with the leader.
     func caughtUp(_ name: String, with number: UInt64, at now: Instant) {
         guard let watch = watches.first(where: { $0.number == number }) else { return }
         note(
@@ -236,7 +236,7 @@ extension Node {
             term: member.replica.group.term, waiting: quorum.queue(member.queue)?.waitingPublishes ?? 0, at: now)
     }
 
-    /// Puts the member of another node that has caught up on the timeline. Only the leader calls this.
+    /// Records on the timeline that the member on `peer` has caught up. Only the leader calls this.
     func noteCaughtUp(_ peer: UInt32, of member: QuorumMember) {
         guard let recorder, recorder.isWatching else { return }
         recorder.caughtUp(nodeName(peer), with: member.queue, at: now)

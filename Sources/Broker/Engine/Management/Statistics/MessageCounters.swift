@@ -62,7 +62,8 @@ struct CounterSamples<Counters> {
 }
 
 extension CounterSamples<MessageCounters> {
-    /// RabbitMQ's `message_stats`: of a queue, or with the publisher's counters of a channel or a node.
+    /// RabbitMQ's `message_stats`. `withPublisher` adds confirms and unroutable messages, which channels and nodes
+    /// count but queues do not.
     func stats(_ now: MessageCounters, withPublisher: Bool) -> MessageStats {
         var stats = MessageStats()
         stats.publish = measured(now.publish, \.publish)
@@ -92,7 +93,7 @@ struct QueueGrowth {
         last = (ready, unacked)
     }
 
-    /// Adds the rates to a description; none before there are two samples.
+    /// Adds the growth rates to a queue's description. Does nothing until there are two samples.
     func describe(in info: inout QueueInfo, seconds: Double) {
         guard seconds > 0 else { return }
         info.messagesDetails = RateDetails(rate: Double(change.ready + change.unacked) / seconds)
@@ -104,7 +105,7 @@ struct QueueGrowth {
 /// Message counts of an exchange.
 struct ExchangeCounters {
     var publishIn: UInt64 = 0
-    /// Copies of those messages that were routed to queues.
+    /// The copies of the incoming messages that were routed to queues.
     var publishOut: UInt64 = 0
 }
 

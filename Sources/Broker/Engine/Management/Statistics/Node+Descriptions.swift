@@ -12,7 +12,7 @@ struct QueueSums {
 
     mutating func add(_ queue: Queue) {
         queues += 1
-        // Only the home or the leader counts messages and consumers, so that none is counted twice.
+        // Only the node that hosts or leads the queue counts messages and consumers, so that none is counted twice.
         switch queue.contents {
         case .classic(let classic):
             ready += classic.readyCount
@@ -66,8 +66,8 @@ extension Node {
         return info
     }
 
-    /// The part of a queue's description that lists are sorted by; it is quick to make. Contents on another node are
-    /// unknown here, and left out.
+    /// The part of a queue's description that lists can be sorted by, which is cheap to compute. The message counts are
+    /// left out if the queue's contents are on another node.
     func figures(of queue: Queue) -> QueueInfo {
         if queue.settings.isQuorum { return quorumFigures(of: queue) }
         var info = QueueInfo(vhost: queue.virtualHost.name, name: queue.name)
@@ -95,7 +95,7 @@ extension Node {
         info.durable = queue.settings.isDurable
         info.autoDelete = queue.settings.isAutoDelete
         info.exclusive = queue.settings.exclusiveOwner != nil
-        // Each node numbers its own connections.
+        // Connection ids are local to a node, so the owner can be looked up only on the queue's own node.
         if queue.isLocal, let owner = queue.settings.exclusiveOwner {
             info.owner = connections[owner].map { QueueFields.Owner(name: $0.name) }
         }
@@ -121,7 +121,7 @@ extension Node {
         info.synchronisedMirrors = mirroring.inSync.map { nodeName($0.node) }
     }
 
-    /// The name of a queue's home or leader; this node's if none is known.
+    /// The name of the node that hosts or leads a queue; this node's name if that is not known.
     func homeName(of queue: Queue) -> String {
         if queue.settings.isQuorum { return quorum.member(queue.id)?.leader.map(nodeName) ?? configuration.name }
         return queue.home.map { nodeName($0.node) } ?? configuration.name
@@ -150,7 +150,8 @@ extension Node {
         return info
     }
 
-    /// Whether a consumer gets deliveries, or waits for the single active one; nil if only other nodes know.
+    /// True if a consumer gets deliveries, false if it waits behind the single active consumer, and nil if only other
+    /// nodes know.
     private func isActive(_ consumer: Consumer) -> Bool? {
         let queue: Queue = consumer.queue
         guard queue.settings.hasSingleActiveConsumer else { return true }
@@ -236,7 +237,7 @@ extension Node {
         info.acksUncommitted = uncommitted
         info.messageStats = channel.samples.stats(channel.counters, withPublisher: true)
         info.connectionDetails = details(of: channel)
-        // Here RabbitMQ's `name` is that of the connection.
+        // In RabbitMQ's `connection_details`, `name` is the connection's name, not the channel's.
         info.connectionDetails?.name = channel.connection.name
         if withConsumers { info.consumerDetails = channel.consumers.all.map(self.info(of:)) }
         return info

@@ -3,7 +3,7 @@ internal import WarrenRaft
 
 /// What management shows of quorum queues, in the words of RabbitMQ's HTTP API.
 extension Node {
-    /// How much this node knows about the messages of a queue: the home or the leader knows everything.
+    /// How much this node knows about the messages of a queue: the node that hosts or leads the queue knows everything.
     func knowledge(of queue: Queue) -> QueueKnowledge {
         guard queue.settings.isQuorum else { return queue.isLocal ? .tells(0) : .nothing }
         guard let replica = quorum.member(queue.id)?.replica else { return .nothing }
@@ -19,7 +19,7 @@ extension Node {
 
     private func isOnline(_ node: UInt32) -> Bool { node == number || replicas.upNodes.contains(node) }
 
-    /// The figures of a quorum queue as its member here knows them; none without a member.
+    /// The figures of a quorum queue according to this node's member. They are left empty if this node has no member.
     func quorumFigures(of queue: Queue) -> QueueInfo {
         var info = QueueInfo(vhost: queue.virtualHost.name, name: queue.name)
         info.type = .quorum
@@ -69,7 +69,7 @@ extension Node {
             online: holders.filter(isOnline).map(nodeName))
     }
 
-    /// How the member here sees the group of a quorum queue; nil where this node has none.
+    /// The Raft status of this node's member of a quorum queue; nil if this node has no member.
     func replicaStatus(of queue: Queue) -> ReplicaStatus? {
         guard let group = quorum.member(queue.id)?.replica.group else { return nil }
         var status = ReplicaStatus(node: configuration.name)
@@ -92,7 +92,7 @@ extension Node {
 }
 
 extension QuorumMember {
-    /// The queue's message counters, as for any queue.
+    /// The quorum queue's totals, converted to the counters that all queue types share.
     var counters: MessageCounters {
         let totals = machine.totals
         var counters = MessageCounters()

@@ -1,6 +1,7 @@
 internal import WarrenManagementModel
 
-/// Samples all counters once a second while anything happens, so that a single request gets rates too.
+/// Samples all counters once a second while the node is active, so that rates are ready even for the first management
+/// request.
 extension Node {
     /// A number that changes with every counted event.
     private var activity: UInt64 {
@@ -9,7 +10,8 @@ extension Node {
             &+ UInt64(truncatingIfNeeded: connections.count) &+ quorum.activity
     }
 
-    /// Message counts of this node's own clients, without relays.
+    /// Message counts of this node's own clients, excluding relays (the connections through which other nodes forward
+    /// their clients' traffic).
     var clientCounters: MessageCounters {
         var sum = statistics.ownMessages
         guard cluster != nil else { return sum }
@@ -52,8 +54,8 @@ extension Node {
             }, finished: {})
     }
 
-    /// Whether this node counts the creation or the deletion of a queue. Every node of a cluster applies both, and
-    /// applies them again when it starts.
+    /// Whether this node counts the creation or the deletion of a queue in its churn statistics. Only one node may
+    /// count each event, although every node of a cluster applies it, and replays it at startup.
     func countsChurn(of queue: Queue) -> Bool {
         guard isServing else { return false }
         guard queue.settings.isQuorum else { return queue.isLocal }
@@ -61,7 +63,7 @@ extension Node {
         return firstMember == number
     }
 
-    /// Fills in the totals, with the counts of the channels and exchanges that are still there.
+    /// Fills in the node's totals, including the counts of the channels and exchanges that still exist.
     func addTotals(to figures: inout NodeFigures) {
         var withConfirm: UInt64 = 0
         for connection in clientConnections {

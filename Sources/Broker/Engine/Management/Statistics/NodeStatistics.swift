@@ -4,7 +4,8 @@ internal import WarrenManagementModel
 struct NodeStatistics {
     /// Messages of all channels, relays included.
     var messages = MessageCounters()
-    /// The part of `messages` that the clients' own nodes count: mainly that of relay channels that have closed.
+    /// The part of `messages` that belongs to clients of other nodes, which count it themselves. Most of it comes from
+    /// relay channels that have closed.
     private var relayed = MessageCounters()
     private(set) var samples = CounterSamples(MessageCounters())
 
@@ -29,7 +30,7 @@ struct NodeStatistics {
     mutating func queueDeleted() { queuesDeleted += 1 }
     mutating func virtualHostDeleted(routed count: UInt64) { routed &+= count }
 
-    /// Starts the counts of messages and queues again, so that they do not include what a recovery has restored.
+    /// Resets the counts of messages and queues, so that they do not include what a recovery has restored.
     mutating func forgetRecovery() {
         messages = MessageCounters()
         queuesDeclared = 0
@@ -39,7 +40,7 @@ struct NodeStatistics {
         routed = 0
     }
 
-    /// Leaves out messages of a client of another node.
+    /// Excludes messages from `ownMessages`, because they belong to a client of another node.
     mutating func exclude(_ counters: MessageCounters) { relayed = relayed.plus(counters) }
 
     /// `messages` without those that `exclude` has left out.
@@ -65,7 +66,8 @@ struct NodeStatistics {
         return true
     }
 
-    /// Returns whether another sample must follow. After the last event there are two more, which bring the rates to 0.
+    /// Records a sample, and returns whether another must follow. Two more samples are taken after the last event, to
+    /// bring the rates down to 0.
     mutating func sample(_ counters: MessageCounters, activity: UInt64, at now: Instant) -> Bool {
         samples.record(counters, at: now)
         quietSamples = activity == sampledActivity ? quietSamples + 1 : 0

@@ -1,29 +1,29 @@
 internal import WarrenJournal
 
-/// How far a classic queue has read cold messages back.
+/// A classic queue's progress in reading cold messages (those that are only on disk) back into memory.
 struct ReadAhead {
     /// Messages up to this sequence have been checked for reading back.
     var checkedUpTo: UInt64 = 0
     /// The maximum number of messages to read back in the next run.
     var runLength = Limits.fetchedFirst
-    /// Messages to take from `sorted` before the next check.
+    /// How many more messages may be taken from `sorted` before the queue checks whether to read ahead.
     var untilCheck = 0
     var isUnderWay = false
 }
 
-/// How far a classic queue has moved the messages of one level out of memory.
+/// How far a classic queue has moved the messages of one priority level out of memory.
 struct EvictionProgress {
-    /// Messages up to this sequence are in the journal, if they can be.
+    /// Messages up to this sequence have been written to the journal, except for those that must stay in memory.
     var spilledUpTo: UInt64 = 0
     /// Messages up to this sequence have been checked for eviction.
     var evictedUpTo: UInt64 = 0
     /// The value of `lastSequence` when eviction last ran to completion. There is nothing to do until it changes.
     var doneAt: UInt64?
-    /// Bytes of messages that came back to the queue, or came late to a mirror, when later ones had already been
-    /// checked. Once these add up, `spilledUpTo` and `evictedUpTo` are reset to the head.
+    /// The bytes of late messages: those that were requeued, or reached a mirror, after eviction had passed their
+    /// position. Once there are enough of them, `spilledUpTo` and `evictedUpTo` are reset to the head.
     var lateBytes = 0
-    /// Messages in `ready` up to this sequence need not be checked again after such a reset, because all late messages
-    /// are in `sorted`.
+    /// Messages in `ready` up to this sequence need not be checked again after `lateBytes` has caused a reset, because
+    /// all late messages are in `sorted`.
     var readyEvictedUpTo: UInt64 = 0
 }
 
@@ -42,10 +42,10 @@ extension ClassicQueue {
         guard node.store.failure == nil else { return false }
         if head.isCold {
             if !reading.isUnderWay { fetch(from: head.sequence) }
-            // The storage may have answered at once.
+            // Check again, because the read may have completed synchronously.
             return firstEntry?.isCold == false
         }
-        // Less than half of the next run is left in memory: read ahead.
+        // Read ahead once the checked messages at the head amount to less than half a run.
         reading.untilCheck -= 1
         let isDue =
             sorted.isEmpty
@@ -72,7 +72,7 @@ extension ClassicQueue {
             while place < end, add(ready[place]) { place += 1 }
             if place > 0 { reading.checkedUpTo = max(reading.checkedUpTo, ready[place - 1].sequence) }
         }
-        // Large messages make a run short.
+        // Check again after half of this run. A run has fewer messages than `runLength` if it reached the byte limit.
         reading.untilCheck = (bytes < Limits.fetchedBytes ? reading.runLength : entries.count) / 2
         guard !entries.isEmpty else { return }
         reading.runLength = min(reading.runLength * 2, Limits.fetchedMost)
@@ -126,7 +126,7 @@ extension ClassicQueue {
     ) throws(StorageError) -> QueueEntry? {
         let name = MessageName(queue: queue.id, sequence: entry.sequence)
         let record = try fetch.withRecord(index) { found -> RecordPosition? in
-            // The record must name this message.
+            // Make sure that the record at this location really belongs to this message.
             guard let publish = PublishRecord(found), publish.names(name), !publish.shape.isChunked else {
                 return nil
             }
@@ -154,7 +154,7 @@ extension ClassicQueue {
     /// messages. Returns whether there may be more to evict.
     func evict(keeping keptBytes: Int, budget: inout Int) -> Bool {
         guard !queue.isDeleted, readyCount > 0 else { return false }
-        // Each level has a head, which may be the queue's head soon.
+        // Share `keptBytes` among the priority levels, because the head of any level may soon be the head of the queue.
         return levels.contains { evict($0, keeping: keptBytes / levels.count, &budget) }
     }
 
@@ -163,6 +163,7 @@ extension ClassicQueue {
         guard hasLate || eviction[level].doneAt != lastSequence else { return false }
         var count = 0
         var bytes = 0
+        // Find the sequence of the last message at the head that stays in memory.
         var kept = sequence(ofArrival: 0, in: level)
         func keeps(_ entry: QueueEntry) -> Bool {
             guard count < Limits.keptWarm / levels.count, bytes < keptBytes, self.level(of: entry) == level else {
@@ -182,15 +183,16 @@ extension ClassicQueue {
         if evict(level, behind: kept, &budget) { eviction[level].doneAt = lastSequence }
         guard budget > 0 else { return true }
         if hasLate {
-            // Start again at the head. If eviction restarted for every late message, it would never reach the newest
-            // ones.
+            // Start again at the head, now that enough late messages have accumulated. If eviction restarted for every
+            // late message, it would never reach the newest messages.
             let progress = eviction[level]
             eviction[level] = EvictionProgress(readyEvictedUpTo: max(progress.readyEvictedUpTo, progress.evictedUpTo))
         }
         return false
     }
 
-    /// A message has been put into `sorted`. It must be checked for eviction even if later ones already were.
+    /// Notes that a message was inserted into `sorted`, so that it is checked for eviction even if later messages
+    /// already were.
     func noteLate(_ entry: QueueEntry) {
         guard !entry.isCold else { return }
         let level = level(of: entry)
@@ -213,7 +215,8 @@ extension ClassicQueue {
         }
     }
 
-    /// Returns whether no message is left to be evicted.
+    /// Evicts the messages of a level that follow the sequence `kept`. Returns whether no message is left to be
+    /// evicted.
     private func evict(_ level: Int, behind kept: UInt64, _ budget: inout Int) -> Bool {
         replace(in: level, after: max(kept, eviction[level].evictedUpTo)) { entry in
             guard budget > 0, entry.sequence <= eviction[level].spilledUpTo,

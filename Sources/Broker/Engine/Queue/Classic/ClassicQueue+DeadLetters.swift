@@ -1,5 +1,6 @@
 internal import WarrenJournal
 
+/// The state of a classic queue's dead-lettering while it has to wait.
 struct DeadLetterWait {
     /// When to try again.
     var retry: Instant?
@@ -9,15 +10,16 @@ struct DeadLetterWait {
     var isFetching = false
     /// Whether `resumeDeadLettering` will be called once a chunk has been read.
     var isReadingChunks = false
-    /// Whether a request has timed out waiting for dead letters; see `catchUp`. Later requests do not wait until the
-    /// queue has caught up.
+    /// Whether a request has timed out waiting for dead letters; see `catchUp`. Until the queue has caught up, further
+    /// requests skip the wait.
     var isBehind = false
-    /// What a deletion of the queue waits for: the dead letters up to an arrival, but only until a deadline.
+    /// Set while a deletion of the queue waits for dead letters. Holds the arrival number of the last message that it
+    /// waits for, and the time at which it stops waiting.
     var deletion: (arrival: UInt64, deadline: Instant)?
 }
 
-/// Dead-lettering from this queue. This may have to wait: the message must be in memory, and the node must have time
-/// and room for it.
+/// Dead-lettering from this queue. This may have to wait: the message must be in memory, and the node must have budget
+/// left in this tick and room for the dead letter.
 extension ClassicQueue {
     /// Whether everything that a dead letter needs is in memory. Starts reading back missing chunks.
     func isWhole(_ entry: QueueEntry) -> Bool {
@@ -131,10 +133,10 @@ extension ClassicQueue {
         fetch(coldEntries) { [self] fetch in
             deadLettering.isFetching = false
             guard !queue.isDeleted else { return dropRejected() }
-            for (index, known) in coldEntries.enumerated() {
-                _ = rejected.update(known.sequence) { [self] entry in
+            for (index, requested) in coldEntries.enumerated() {
+                _ = rejected.update(requested.sequence) { [self] entry in
                     // The journal may have moved the message meanwhile.
-                    guard entry.isCold, entry.location == known.location else { return nil }
+                    guard entry.isCold, entry.location == requested.location else { return nil }
                     return warmed(entry, from: fetch, index)
                 }
             }

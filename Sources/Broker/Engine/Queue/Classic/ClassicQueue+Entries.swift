@@ -8,12 +8,13 @@ extension ClassicQueue {
         addBytes(of: entry)
         if entry.isCold { coldReady += 1 }
         hasSeen(entry.sequence)
-        // The body is only on disk: there is nothing to evict.
+        // Mark the message as already evicted, because its body is only on disk.
         eviction[level(of: entry)] = EvictionProgress(spilledUpTo: entry.sequence, evictedUpTo: entry.sequence)
         if entry.expiry != QueueEntry.never { noteExpiring() }
     }
 
-    /// Finishes the restore with the highest arrival in the journal, and the highest that may have been delivered.
+    /// Finishes the restore. `lastArrival` is the highest arrival number in the journal, and `deliveredUpTo` is the
+    /// highest that may have been delivered.
     func restored(lastArrival: UInt64, deliveredUpTo: UInt64) {
         lastSequence = lastArrival
         markedUpTo = min(deliveredUpTo, lastArrival)
@@ -27,7 +28,8 @@ extension ClassicQueue {
         return sorted.entry(sequence) ?? rejected.entry(sequence)
     }
 
-    /// Changes the waiting message with this sequence. Returns whether it was there and `change` returned something.
+    /// Changes the waiting message with this sequence. Returns false if there is no such message, or if `change`
+    /// returns nil.
     func update(_ sequence: UInt64, _ change: (QueueEntry) -> QueueEntry?) -> Bool {
         let place = ready.firstPlace(from: sequence) { $0.sequence }
         if place < ready.count, ready[place].sequence == sequence {
@@ -38,8 +40,8 @@ extension ClassicQueue {
         return sorted.update(sequence, change) || rejected.update(sequence, change)
     }
 
-    /// The sequences of all unsettled messages. Unacknowledged deliveries are not included, so the list is complete
-    /// only if there are none.
+    /// The sequences of the ready messages, as ranges without gaps. They cover all unsettled messages only if no
+    /// delivery is unacknowledged.
     var heldRanges: [ClosedRange<UInt64>] {
         var ranges = sorted.sequenceRuns
         for place in 0..<ready.count {
@@ -79,7 +81,7 @@ extension ClassicQueue {
         return found
     }
 
-    /// Number of ready messages up to an arrival.
+    /// The number of ready messages whose arrival number is at most `arrival`.
     func readyCount(through arrival: UInt64) -> Int {
         var count = ready.firstPlace(from: arrival + 1) { $0.sequence }
         if !ready.isEmpty, ready.first.sequence > arrival { count = 0 }

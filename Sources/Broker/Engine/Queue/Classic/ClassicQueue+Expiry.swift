@@ -4,18 +4,20 @@ extension ClassicQueue {
     /// this tick's budget ran out or a message cannot be dead-lettered yet. The remaining messages are then dropped
     /// later.
     func dropExpired(includingNow: Bool = false) -> Bool {
-        // A mirror leaves that to its leader.
+        // A mirror does not expire messages, because its leader does.
         guard queue.isLocal else { return true }
         var budget = node.slice(Limits.sliceEntries)
         while let expiry = firstExpiry, expiry < node.now.nanoseconds + (includingNow ? 1 : 0) {
+            // A message that was still valid when it arrived for a waiting consumer is delivered, not dropped.
             let isForConsumer = arrivalForConsumer.map { $0.nanoseconds <= expiry } ?? false
             guard budget > 0, !isForConsumer else {
                 watch(until: Instant(nanoseconds: node.now.nanoseconds + 1))
                 return isForConsumer
             }
             budget -= 1
-            // An import of definitions may take a long time. Set this message aside, so that the ones behind it do not
-            // expire while deliveries are blocked.
+            // Nothing may be dead-lettered until the limits are final, which can take long during an import of
+            // definitions. Set this expired message aside, so that it does not block deliveries until the messages
+            // behind it expire too.
             if rotation.activeCount > 0, !node.areLimitsFinal, let entry = removeFirst() {
                 deadLettering.expired.insert(entry.sequence)
                 deadLetterLater(entry)
@@ -45,7 +47,8 @@ extension ClassicQueue {
         watch(until: Instant(nanoseconds: expiry &+ 1))
     }
 
-    /// Keeps one deadline for the queue. Timers for later ones fire too, and find nothing to do.
+    /// Sets an expiry timer, unless an earlier one is set. A later timer that this one replaces still fires, but finds
+    /// nothing to do.
     private func watch(until deadline: Instant) {
         if let watched = watchedExpiry, watched <= deadline { return }
         watchedExpiry = deadline

@@ -27,8 +27,8 @@ extension ClassicQueue {
         return sequence(ofArrival: lastArrival + 1, in: Int(maxPriority - min(priority, maxPriority)))
     }
 
-    /// `readyRanges` for a queue with priorities. The sequences of a level have gaps, but a single range covers all
-    /// those above `takenUpTo`.
+    /// `readyRanges` for a queue with priorities. The messages of a level above `takenUpTo` have never left the queue,
+    /// so one range covers them all, even though their sequences have gaps.
     var readyRangesByLevel: [ClosedRange<UInt64>] {
         var ranges: [ClosedRange<UInt64>] = []
         for level in levels {

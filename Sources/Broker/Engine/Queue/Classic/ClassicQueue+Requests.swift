@@ -12,9 +12,9 @@ extension ClassicQueue {
     /// be stuck.
     func catchUp(before pending: PendingRequest, budget: inout Int) -> Bool {
         deliverWaiting(budget: &budget)
-        let before = readyCount
+        let readyBefore = readyCount
         if hasExpiring { _ = dropExpired() }
-        budget -= max(0, before - readyCount)
+        budget -= max(0, readyBefore - readyCount)
         if isNotedOverLength { _ = dropHead(budget: &budget) }
         if !mustDropHead(through: .max) { deadLettering.isBehind = false }
         switch pending.request {
@@ -85,7 +85,7 @@ extension ClassicQueue {
     private func get(_ request: NodeRequest, from origin: Origin) throws(ProtocolException) -> NodeAnswer? {
         touch()
         if let entry = popFirst() {
-            // The answer counts the messages that are left.
+            // Drop expired messages first, because `basic.get-ok` reports how many messages are left.
             if hasExpiring { _ = dropExpired() }
             return .got(entry, queue)
         }

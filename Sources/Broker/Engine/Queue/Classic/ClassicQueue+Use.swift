@@ -23,13 +23,14 @@ extension ClassicQueue {
         return false
     }
 
-    /// Sets the time of the next check. An earlier timer is ignored.
+    /// Sets the time of the next check. Any timer that was set before is ignored when it fires.
     func watchUse(again deadline: Instant) {
         watchedUse = deadline
         node.watchUse(of: queue, until: deadline)
     }
 
-    /// Sets a check for the end of the countdown, unless an earlier one is set: that one sets the next.
+    /// Schedules a check for the end of the countdown. Does nothing if a check is due sooner, because that check
+    /// schedules the next one.
     func watchUse() {
         guard let lifetime = limits.expires, queue.consumers.isEmpty, !queue.isDeleted, queue.isLocal else { return }
         let deadline = lastUsed.advanced(milliseconds: lifetime)
@@ -45,8 +46,8 @@ extension ClassicQueue {
 }
 
 extension Node {
-    /// Restarts the `expires` countdown of all queues. While the node did not serve, no client could use them through it:
-    /// that time does not count as unused.
+    /// Restarts the `expires` countdown of all queues. The time during which this node was not serving must not count
+    /// as unused, because clients could not reach the queues through it.
     func restartLifetimes() {
         for queue in topology.queues.slots { queue?.classic?.touch() }
         for member in quorum.sortedMembers { member.lease.renew(now) }

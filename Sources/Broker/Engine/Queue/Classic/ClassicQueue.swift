@@ -1,11 +1,13 @@
 internal import WarrenJournal
 
-/// The messages of a classic queue in this node's store, and their delivery. On a mirror it is the copy, which delivers
-/// nothing.
+/// The messages of a classic queue in this node's store, and their delivery. On a mirror, this object holds the
+/// mirror's copy and delivers nothing.
 ///
-/// A message's sequence never changes. All sequences in `sorted` are lower than those in `ready`.
+/// A message's sequence is its position in the queue, and never changes. Its arrival is its number in the order of
+/// enqueueing, regardless of priority; see `QueueEntry.sequence`. All sequences in `sorted` are lower than those in
+/// `ready`.
 final class ClassicQueue {
-    /// Owns this object.
+    /// The queue that owns this object.
     unowned let queue: Queue
     /// Unowned: the node outlives everything it owns.
     unowned(unsafe) let node: Node
@@ -28,7 +30,7 @@ final class ClassicQueue {
     @exclusivity(unchecked) private(set) var readyBytes = 0
     /// The part of `readyBytes` that belongs to persistent messages.
     @exclusivity(unchecked) private(set) var readyPersistentBytes = 0
-    /// Cold ready messages: on disk, not in memory.
+    /// The number of ready messages that are cold, which means that they are only on disk.
     @exclusivity(unchecked) var coldReady = 0
     /// The messages that unfinished commits have put into the queue.
     @exclusivity(unchecked) var openCommits = OpenCommits()
@@ -69,7 +71,8 @@ final class ClassicQueue {
     @exclusivity(unchecked) var arrivalForConsumer: Instant?
     /// When the `expires` countdown began.
     var lastUsed: Instant
-    /// When the `expires` limit is checked next. An earlier timer belongs to an old limit and is ignored.
+    /// When the `expires` limit is checked next. A timer that fires before this time belongs to an old limit and is
+    /// ignored.
     var watchedUse: Instant?
 
     init(_ queue: Queue) {
@@ -88,7 +91,7 @@ final class ClassicQueue {
     var readyCount: Int { ready.count + sorted.count }
     var lastArrival: UInt64 { QueueEntry.arrival(of: lastSequence) }
 
-    /// Makes sure that new messages arrive after the one with this sequence.
+    /// Makes sure that new messages get higher arrival numbers than the message with this sequence.
     func hasSeen(_ sequence: UInt64) { lastSequence = max(lastArrival, QueueEntry.arrival(of: sequence)) }
 
     /// Marks all messages enqueued so far as redelivered.
@@ -120,7 +123,7 @@ final class ClassicQueue {
 
     // MARK: Messages in
 
-    /// Appends a message whose record already counts this queue's reference. Called by `Queue.enqueue`.
+    /// Appends a message. The caller must already have retained the record for this queue. Called by `Queue.enqueue`.
     @inline(__always)
     func append(_ record: RecordPosition, bodyBytes: UInt32, flags: UInt32, expiry: UInt64) {
         lastSequence = maxPriority == 0 ? lastSequence &+ 1 : nextSequence(byPriorityOf: record)
@@ -157,13 +160,15 @@ final class ClassicQueue {
     /// Whether a message is refused (RabbitMQ, "Queue Length Limit": reject-publish).
     func refuses(bodyBytes: Int) -> Bool {
         guard limits.rejectsPublishes else { return false }
-        // Waiting consumers take the ready messages in this tick.
+        // Waiting consumers will take the ready messages in this tick, so only the new message counts against the
+        // limit.
         guard rotation.activeCount == 0 else { return limits.isOver(count: 1, bytes: bodyBytes) }
         return isFull(forBodyBytes: bodyBytes)
     }
 
-    /// Lets waiting consumers take messages now, if the queue would refuse one more. This reveals whether they can
-    /// still take messages. Otherwise all publishes from one socket read would bypass the limit.
+    /// If the queue would refuse one more message, delivers to the waiting consumers now, which shows whether they have
+    /// credit left. `refuses` assumes that waiting consumers will empty the queue, so without this step all publishes
+    /// from one socket read would bypass the limit.
     func makeRoom(forBodyBytes bodyBytes: Int) {
         guard limits.rejectsPublishes, isFull(forBodyBytes: bodyBytes) else { return }
         var budget = Limits.deliveriesPerTurn
@@ -174,7 +179,8 @@ final class ClassicQueue {
     }
 
     /// Whether the oldest messages must be dropped. A queue that refuses publishes keeps them, even if commits and
-    /// requeued messages have made it longer than its limit. A mirror leaves that to its leader.
+    /// requeued messages have made it longer than its limit. A mirror never drops messages itself, because its leader
+    /// does.
     private var isOverLength: Bool {
         !limits.rejectsPublishes && queue.isLocal
             && limits.isOver(count: readyCount - openCommits.count, bytes: readyBytes - openCommits.bytes)
@@ -233,7 +239,7 @@ final class ClassicQueue {
             node.deadLetter(entry, of: queue, .maxLength)
             budget -= 1
         }
-        // The next message may expire earlier than the dropped ones.
+        // Update the timer, because the new head may expire earlier than the dropped messages.
         if hasExpiring { watchHead() }
         guard !isOverLength || budget > 0 else { return false }
         isNotedOverLength = false
@@ -253,7 +259,7 @@ final class ClassicQueue {
             if node.plantedFault == .forgetMarks { markedUpTo = 0 }
         #endif
         if entry.arrival <= markedUpTo { entry.flags |= QueueEntry.redelivered }
-        // The next message may expire earlier than this one.
+        // Update the timer, because the new head may expire earlier than this message.
         if hasExpiring { watchHead() }
         return entry
     }
@@ -285,6 +291,7 @@ final class ClassicQueue {
             node.store.journalPurge(of: self)
         }
         var removed = RemovedEntries(ready: EntryRing(), sorted: SortedEntries())
+        // Move the entries out without copying them, which leaves the queue empty.
         swap(&removed.ready, &ready)
         swap(&removed.sorted, &sorted)
         readyBytes = 0
@@ -295,7 +302,7 @@ final class ClassicQueue {
 
     // MARK: Deliveries
 
-    /// Lets a consumer take its turns again.
+    /// Puts a consumer back into the rotation, so that it gets deliveries again.
     func resume(_ consumer: Consumer) {
         if rotation.add(consumer), !isScheduled { schedule() }
     }
@@ -321,8 +328,9 @@ final class ClassicQueue {
     @inline(__always)
     var isHeldBack: Bool { mirrorLeader?.isHoldingBack ?? false }
 
-    /// Delivers up to `budget` messages to the consumers in turn, until the messages, their credit or their
-    /// connections' room run out. Returns what is left of the budget; 0 means that there may be more to do.
+    /// Delivers up to `budget` messages to the consumers in turn, until no message is left or no consumer has both
+    /// credit and space in its connection's buffer. Returns what is left of the budget; 0 means that there may be more
+    /// to do.
     func deliver(budget: Int) -> Int {
         defer { arrivalForConsumer = nil }
         if isHeldBack { return budget }
@@ -346,7 +354,7 @@ final class ClassicQueue {
         guard isScheduled else { return }
         let share = min(budget, Limits.deliveriesPerTurn)
         budget -= share - deliver(budget: share)
-        // The queue stays scheduled, so `append` would not note that the next message finds it empty.
+        // Set `arrivalForConsumer` here, because `append` skips that step while the queue is scheduled.
         if readyCount == 0, rotation.activeCount > 0 { arrivalForConsumer = node.now }
     }
 
@@ -381,7 +389,7 @@ struct RemovedEntries: ~Copyable {
 }
 
 extension Queue {
-    /// Appends a message to a local queue. Its record already counts this queue's reference.
+    /// Appends a message to a local queue. The caller must already have retained the record for this queue.
     @inline(__always)
     func enqueue(_ record: RecordPosition, bodyBytes: UInt32, flags: UInt32, expiry: UInt64) {
         guard let classic else { preconditionFailure("`Node.publish` gives only local queues a record") }

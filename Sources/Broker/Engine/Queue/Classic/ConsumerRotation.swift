@@ -56,7 +56,8 @@ struct ConsumerRotation {
     @inline(__always)
     mutating func advance() { if consumers.count > 1 { consumers.enter(consumers.removeFirst()) } }
 
-    /// A consumer has just been cancelled.
+    /// Counts a consumer that has just been cancelled. Removes all cancelled consumers once there are many and they are
+    /// the majority.
     mutating func cancelled(_ consumer: Consumer) {
         guard consumer.isInRotation else { return }
         cancelledCount += 1

@@ -1,4 +1,4 @@
-/// Queues over their length (RabbitMQ, "Queue Length Limit").
+/// Drops the oldest messages of queues that exceed their length limit (RabbitMQ, "Queue Length Limit").
 extension Node {
     func dropOverLength() {
         var budget = slice(Limits.sliceEntries)

@@ -1,7 +1,7 @@
 /// The messages that unfinished commits have put into a queue. A large commit takes several ticks.
 ///
-/// A crash undoes an unfinished commit, but not its side effects, such as dropped messages. So its messages do not
-/// count towards the queue's length yet, and are not dead-lettered.
+/// A crash undoes an unfinished commit, but would not bring back messages that were dropped to make room for it. So the
+/// commit's messages do not count towards the queue's length yet, and are not dead-lettered.
 struct OpenCommits {
     private struct Part {
         let commit: UInt64
@@ -11,13 +11,15 @@ struct OpenCommits {
         var bytes = 0
     }
 
-    /// In the order of their first messages.
+    /// One part for each unfinished commit, in the order in which their first messages arrived.
     private var parts: [Part] = []
-    /// Number and bytes of their messages, including those that have left the queue again.
+    /// The number and total body size of the unfinished commits' messages, including those that have left the queue
+    /// again.
     private(set) var count = 0
     private(set) var bytes = 0
 
-    /// All messages that have arrived earlier are committed.
+    /// The arrival number of the oldest uncommitted message, or `.max` if there is none. All earlier messages are
+    /// committed.
     var firstArrival: UInt64 { parts.first?.first ?? .max }
 
     /// Counts a message; returns whether it is the commit's first one in this queue.
@@ -32,7 +34,7 @@ struct OpenCommits {
         return known == nil
     }
 
-    /// The commit is complete.
+    /// Stops counting the messages of a commit that has completed.
     mutating func end(_ commit: UInt64) {
         guard let place = parts.firstIndex(where: { $0.commit == commit }) else { return }
         let part = parts.remove(at: place)

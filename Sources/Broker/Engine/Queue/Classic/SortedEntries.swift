@@ -1,4 +1,5 @@
-/// Entries in the order of their sequences, in sorted blocks; for messages that come back to a queue.
+/// A collection of queue entries, sorted by sequence and stored in fixed-size blocks. It holds messages that come back
+/// to a queue.
 ///
 /// Entries that come in order, as from a closing channel, are appended. Others are inserted into their block, which is
 /// split when it is full. Inserting and removing touch at most two blocks and the list of blocks.
@@ -99,7 +100,8 @@ struct SortedEntries: ~Copyable {
         place(of: sequence).map { blocks[$0.block].entries[$0.slot] }
     }
 
-    /// Changes an entry, but not its sequence. Returns whether it is there and `change` returned something.
+    /// Replaces the entry that has this sequence with the result of `change`, which must keep the sequence. Returns
+    /// false if there is no such entry or `change` returns nil.
     func update(_ sequence: UInt64, _ change: (QueueEntry) -> QueueEntry?) -> Bool {
         guard let place = place(of: sequence), let changed = change(blocks[place.block].entries[place.slot]) else {
             return false
@@ -142,11 +144,11 @@ struct SortedEntries: ~Copyable {
     /// Visits at most `limit` entries in the order of their sequences. Stops and returns false as soon as `visit`
     /// returns false.
     func visit(limit: Int, _ visit: (QueueEntry) -> Bool) -> Bool {
-        var left = limit
+        var remaining = limit
         for block in blocks[firstBlock...] {
             for slot in block.start..<block.end {
-                guard left > 0 else { return true }
-                left -= 1
+                guard remaining > 0 else { return true }
+                remaining -= 1
                 guard visit(block.entries[slot]) else { return false }
             }
         }
@@ -172,7 +174,7 @@ struct SortedEntries: ~Copyable {
         return true
     }
 
-    /// All sequences, as ranges without gaps.
+    /// All sequences, with consecutive ones merged into ranges.
     var sequenceRuns: [ClosedRange<UInt64>] {
         var runs: [ClosedRange<UInt64>] = []
         for block in blocks[firstBlock...] {

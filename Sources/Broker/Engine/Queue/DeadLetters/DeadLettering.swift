@@ -72,15 +72,16 @@ struct DeadLetterTarget: Hashable {
 /// The content header of a dead-lettered message: `x-death` lists its deaths, and the expiration is removed.
 struct DeathHeader {
     let bytes: [UInt8]
-    /// `copies` has the routing keys from `CC` and `BCC`, and `blindCopies` those from `BCC` alone. Both are empty
-    /// unless the dead letter is routed with these keys too.
+    /// `copies` has the routing keys from `CC` and `BCC`, and `blindCopies` those from `BCC` alone. Both are empty if
+    /// the queue has a dead-letter routing key, because that key replaces them.
     let copies: [[UInt8]]
     let blindCopies: [[UInt8]]
     private let deaths: [FieldTable]
 
     private static let list = "x-death"
 
-    /// Adds a death to a content header's payload; nil if that is malformed or the result exceeds a frame.
+    /// Adds an `x-death` entry to a content header's payload. Returns nil if the header is malformed or would no longer
+    /// fit into a frame.
     init?(
         _ header: UnsafeRawBufferPointer, key: PublishMethod, queue: String, reason: DeathReason, seconds: UInt64,
         keepsCopies: Bool
@@ -154,7 +155,8 @@ struct DeathHeader {
         left["queue"] == right["queue"] && left["reason"] == right["reason"]
     }
 
-    /// Merges deaths with the same queue and reason. Values that are not tables are dropped.
+    /// Merges deaths with the same queue and reason, and reverses their order as RabbitMQ does. Values that are not
+    /// tables are dropped.
     private static func grouped(_ values: [FieldValue]) -> [FieldTable] {
         struct Name: Hashable {
             let queue: FieldValue?

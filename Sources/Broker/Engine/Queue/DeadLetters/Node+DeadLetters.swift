@@ -2,9 +2,9 @@ internal import DequeModule
 internal import WarrenAMQP
 internal import WarrenJournal
 
-/// A message that a queue over its length refused, on its way to that queue's dead-letter exchange.
+/// A message that a full queue has refused, and that waits to be published to that queue's dead-letter exchange.
 struct RefusedMessage {
-    /// Held by one reference.
+    /// The message's record. This value owns one reference to it.
     let record: RecordPosition
     let queue: Queue
 }
@@ -32,14 +32,14 @@ struct DeadLetterTurn {
 
 /// Dead-lettering: messages that leave queues without an acknowledgement.
 ///
-/// A crash neither loses nor duplicates a persistent message of a durable queue: its arrival and its removal are
-/// journaled in one batch. A message for another node goes into an outbox, as in a transaction. A quorum queue keeps
-/// the message until it has arrived; see `QuorumMember+DeadLetters`. RabbitMQ promises less ("Dead Letter Exchanges":
-/// at-most-once).
+/// A crash neither loses nor duplicates a persistent message of a durable queue: its arrival in the target queue and
+/// its removal from the source queue are journaled in one batch. A message for another node goes into an outbox, as in
+/// a transaction. A quorum queue keeps the message until the dead letter has reached its targets; see
+/// `QuorumMember+DeadLetters`. RabbitMQ promises less ("Dead Letter Exchanges": at-most-once).
 extension Node {
-    /// Whether more messages may be dead-lettered now: the tick has budget left, the targets are final, and the disk
-    /// and the other nodes are keeping up. Quorum queues need not keep up, because each has an outbox that sends one
-    /// batch at a time and keeps the rest on disk.
+    /// Whether more messages may be dead-lettered now: the tick has budget left, the policies are settled
+    /// (`areLimitsFinal`), and the disk and the other nodes are keeping up. A slow quorum queue does not pause
+    /// dead-lettering, because its outbox sends one batch at a time and keeps the rest on disk.
     var mayDeadLetter: Bool {
         !deadLetters.isTickFull && areLimitsFinal && !isDiskBehind && !(cluster?.relays.isControlBackedUp ?? false)
     }
@@ -52,7 +52,7 @@ extension Node {
         return Instant(nanoseconds: now.nanoseconds + (deadLetters.isTickFull ? 1 : Limits.deadLetterPauseNanoseconds))
     }
 
-    /// Retries work when more may be dead-lettered. `work` returns whether it is done.
+    /// Runs `work` once dead-lettering is allowed again, and keeps retrying it until it returns true.
     func whenMayDeadLetter(_ work: @escaping (Node) -> Bool) {
         guard !deadLetters.isTickFull else { return later(.control { $0.runDeadLetterWork(work) }) }
         if deadLetters.waiting.isEmpty { timers.insert(Timer(deadline: nextDeadLetterTry, target: .deadLetters)) }
@@ -65,7 +65,7 @@ extension Node {
         return true
     }
 
-    /// Retries the work that waited for others to catch up.
+    /// Retries the work that waited for the disk or other nodes to catch up.
     func goOnDeadLettering() {
         let waiting = deadLetters.waiting
         deadLetters.waiting = []
@@ -77,7 +77,8 @@ extension Node {
     func deadLetter(_ entry: QueueEntry, of queue: Queue, _ reason: DeathReason) {
         var awaited: Publish?
         if let target = queue.deadLetters, !entry.isCold {
-            // Another open commit may have settled the other copies of the body, and a crash could undo that.
+            // Move the body's chunks instead of copying them only if nothing else can need them. Another open commit
+            // may have settled the message in other queues, and a crash could undo that.
             let hasOtherCommits = store.openCommits > (store.currentCommit == nil ? 0 : 1)
             let mayMove = store.memory.references(to: entry.record) == 1 && !hasOtherCommits
             awaited = publishDeadLetter(
@@ -90,11 +91,12 @@ extension Node {
 
     /// Handles a message that a client rejected without requeueing.
     func reject(_ entry: QueueEntry, of queue: Queue) {
+        // While the policies are not settled, the queue may still turn out to have a dead-letter exchange.
         let mayGetTarget = committing == nil && !areLimitsFinal && !queue.isDeleted
         guard queue.deadLetters != nil || mayGetTarget, let classic = queue.classic else {
             return drop(entry, of: queue)
         }
-        // A commit cannot postpone a dead letter: both must be journaled together.
+        // A commit cannot postpone dead-lettering, because the dead letter must be journaled together with the commit.
         let isInCommit = committing != nil
         guard isInCommit || canDeadLetterNow(entry, of: classic), classic.isWhole(entry) else {
             return classic.deadLetterLater(entry)
@@ -137,8 +139,8 @@ extension Node {
     }
 
     private func deadLetterRefused() -> Bool {
-        // Messages that are left when the node stops are lost, so shutdown gets an extra budget. It is limited, because
-        // queues may keep refusing each other's messages.
+        // Refused messages that are still waiting when the node stops are lost, so shutdown gets an extra budget. That
+        // budget is limited, because queues may keep refusing each other's messages.
         var shutdownBudget = isShuttingDown ? Limits.refusedDeadLetters : 0
         while mayDeadLetter || shutdownBudget > 0, let next = deadLetters.refused.first {
             shutdownBudget -= 1
@@ -188,7 +190,7 @@ extension Node {
     /// What becomes of a message that a quorum queue dropped.
     enum Dropped {
         case published(Publish)
-        /// No queue takes it.
+        /// The message is discarded: no queue is bound for it, or it cannot be turned into a dead letter.
         case gone
         case kept
     }
@@ -217,7 +219,7 @@ extension Node {
         return .published(letter.publish(newRecord, bodyBytes: shape.bodyBytes))
     }
 
-    /// A message with its new key and header, and its queues.
+    /// A message with the routing key and header that it has as a dead letter, and the queues that it is routed to.
     private struct RewrittenMessage {
         let key: [UInt8]
         let header: DeathHeader
@@ -242,8 +244,8 @@ extension Node {
         _ reason: DeathReason
     ) -> RewrittenMessage? {
         deadLetters.messages -= 1
-        // A chunked body is not copied here. It still counts, because a tick's dead letters go to another node as one
-        // transaction.
+        // A chunked body is not copied here. It still counts against the budget, because a tick's dead letters go to
+        // another node as one transaction.
         deadLetters.bytes -= shape.bodyBytes + shape.headerBytes
         let old = UnsafeRawBufferPointer(start: record + shape.keyOffset, count: shape.keyBytes)
         let oldHeader = UnsafeRawBufferPointer(start: record + shape.headerOffset, count: shape.headerBytes)
@@ -264,7 +266,7 @@ extension Node {
         let route = plain.including(header.copies, header: header.bytes)
         var queues = header.bytes.withUnsafeBytes { route.queues(for: $0) }
         if reason != .rejected { queues.removeAll { header.isCycle($0.name) } }
-        // Each queue keeps an entry for the dead letter, and there may be very many.
+        // Count the queue entries against the budget too, because a dead letter may go to very many queues.
         deadLetters.bytes -= queues.count * MemoryLayout<QueueEntry>.stride
         return RewrittenMessage(
             key: key + header.blindCopies.shortStrings, header: header, route: route, queues: queues,

@@ -3,8 +3,8 @@ internal import WarrenBasics
 internal import WarrenJournal
 
 extension MessageStore {
-    /// Stores a message that a quorum queue has delivered, and adds the header `x-delivery-count` if there is a count. Nil if the bytes are
-    /// malformed. The caller holds one reference.
+    /// Stores a message that a quorum queue has delivered, and adds the header `x-delivery-count` if `count` is set.
+    /// Returns nil if the bytes are malformed. The caller owns one reference to the new record.
     func allocate(delivered message: UnsafeRawBufferPointer, count: UInt32?) -> (
         record: RecordPosition, bodyBytes: Int
     )? {
@@ -36,7 +36,7 @@ struct DeliveryCountHeader {
     private static let name = Array("x-delivery-count".utf8)
     /// The size of the table entry: the name's length, the name, the type tag and the value.
     private static let pairBytes = 1 + 16 + 1 + 8
-    /// What precedes the properties: class, weight, body size, flags.
+    /// The offset of the property flags in a content header. They follow the class, the weight and the body size.
     private static let flagsOffset = 12
 
     private let header: UnsafeRawBufferPointer

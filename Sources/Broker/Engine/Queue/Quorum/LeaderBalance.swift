@@ -1,5 +1,5 @@
-/// Chooses the leaders of quorum queues that must move, so that no node leads many more queues than another (RabbitMQ,
-/// "Quorum Queues": "Rebalancing Replicas").
+/// Decides which quorum queue leaders to move to other nodes, so that no node leads many more queues than another
+/// (RabbitMQ, "Quorum Queues": "Rebalancing Replicas").
 struct LeaderBalance {
     struct Queue {
         let id: UInt64

@@ -1,4 +1,4 @@
-/// The commands of each node that a leader has put into its log in its current term.
+/// Tracks, for each sending node, which commands a quorum queue's leader has appended to its log in the current term.
 ///
 /// A node sends its commands again if no confirm comes for a while. If the disk is slow, the commands are in the log
 /// already, and appending them again would only slow the disk further.

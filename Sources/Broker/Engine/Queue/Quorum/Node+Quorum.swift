@@ -3,7 +3,7 @@ internal import WarrenJournal
 internal import WarrenManagementModel
 internal import WarrenRaft
 
-/// A node's part in its quorum queues.
+/// Starts this node's members of quorum queues, and chooses the members of new queues.
 extension Node {
     /// Adds a declared quorum queue. If this node has a member of it, the member starts now.
     func add(_ queue: QuorumQueue) {
@@ -12,10 +12,12 @@ extension Node {
     }
 
     /// Starts the node's members of quorum queues. This waits until the journal has been read and the metadata has
-    /// caught up: a part of the log of a deleted queue may be gone.
+    /// caught up. Before that, a member could start for a queue that has since been deleted and whose log is partly
+    /// gone.
     func joinQuorumQueues() {
         guard storedGroups.isHeld else { return }
-        // The queues of a deleted vhost are deleted a few ticks after it, and a part of their logs may be gone as well.
+        // Skip the queues of a deleted vhost. They are deleted a few ticks after the vhost, and their logs may be
+        // partly gone already.
         for queue in quorum.sorted where topology.virtualHosts[queue.queue.virtualHost.name] === queue.queue.virtualHost
         {
             join(queue)
@@ -26,7 +28,7 @@ extension Node {
     }
 
     /// A single node uses its start time as its incarnation, and the clock may have been set back since the last start.
-    /// Quorum queues ignore commands from earlier incarnations, so this raises it above all those in their logs.
+    /// Quorum queues ignore commands from earlier incarnations, so raise the incarnation above every one in their logs.
     private func raiseIncarnation() {
         for member in quorum.sortedMembers { incarnation = max(incarnation, member.lastIncarnation(of: number) + 1) }
     }
@@ -47,7 +49,8 @@ extension Node {
         do throws(GroupUnreadable) {
             guard let member = stored.member(on: number) else { return lose(queue, nil) }
             let joined = try add(queue, as: member, beginning: stored.isNewcomer ? .none : beginning, stored)
-            // The home stands for election at once, so that clients need not wait for a timeout.
+            // The member on the queue's home node starts an election at once, so that clients need not wait for an
+            // election timeout.
             if beginning != .none, queue.queue.settings.home?.node ?? number == number { joined.campaignIfNew() }
         } catch {
             guard !isCluster else { return lose(queue, error.reason) }
@@ -66,8 +69,8 @@ extension Node {
         return member
     }
 
-    /// Marks the member here as lost: it was removed, or it has lost its data for the given reason. Another member may
-    /// take its place.
+    /// Marks this node's member of the queue as lost, either because it was removed or because it has lost its data for
+    /// the given reason. A new member may replace it.
     private func lose(_ queue: QuorumQueue, _ reason: String?) {
         do throws(GroupUnreadable) {
             let member = try add(queue, as: MemberID(node: number), beginning: .none, StoredGroup())

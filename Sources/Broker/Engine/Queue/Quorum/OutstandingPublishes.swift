@@ -37,7 +37,8 @@ struct OutstandingPublishes {
         }
     }
 
-    /// Removes and returns the first publishes of one channel, up to a command number; nil when there are none.
+    /// Removes and returns the oldest run, or the part of it up to command `number`. Returns nil if no publish up to
+    /// that command is outstanding.
     mutating func popFirst(through number: UInt64) -> Run? {
         guard let run = runs.first, run.command <= number else { return nil }
         let count = min(run.count, number - run.command + 1)

@@ -3,8 +3,9 @@ internal import WarrenRaft
 /// How long a quorum queue has been unused. Consumers and `basic.get` count as use; a declaration does not (RabbitMQ,
 /// "Quorum Queues": feature matrix). The count starts again when the node starts (RabbitMQ, "Time-To-Live": queue TTL).
 ///
-/// Every member measures the time, so that a failover does not prolong it. Only the leader deletes the queue, and it
-/// first waits until the log has applied an entry of its own: another leader may have accepted a consumer meanwhile.
+/// Every member measures the time, so that a failover does not reset it. Only the leader deletes the queue, and it
+/// first appends a probe entry to the log and waits until that is applied, because another leader may have accepted a
+/// consumer meanwhile.
 struct QuorumLease {
     private var lastUsed: Instant
     /// How many `basic.get`s have been counted as use.
@@ -24,10 +25,11 @@ struct QuorumLease {
         return totals.got &+ totals.gotNoAck &+ totals.gotEmpty
     }
 
-    /// Counts the unused time from now on.
+    /// Restarts the idle timer.
     mutating func renew(_ now: Instant) { lastUsed = now }
 
-    /// An entry of the log has been applied. If it was a use, the unused time counts from now on.
+    /// Called after each applied log entry. Restarts the idle timer if the queue had or has consumers, or if the entry
+    /// contained a `basic.get`.
     mutating func applied(to machine: borrowing QuorumMachine, hadConsumers: Bool, _ now: Instant) {
         let gets = Self.gets(of: machine)
         guard hadConsumers || machine.consumerCount > 0 || gets != self.gets else { return }
@@ -38,26 +40,27 @@ struct QuorumLease {
     /// Whether the queue has been unused for `lifetime` milliseconds.
     func isOver(_ lifetime: UInt64, _ now: Instant) -> Bool { now.milliseconds(since: lastUsed) >= lifetime }
 
-    /// When to put an entry into the log, to find out whether the queue is still unused.
+    /// When to append a probe entry to the log, to find out whether the queue is still unused.
     func deadline(_ lifetime: UInt64) -> Instant { max(lastUsed.advanced(milliseconds: lifetime), retryAt) }
 
-    /// Whether that entry is in the log and not applied yet. It cannot be lost while this member leads.
+    /// Whether a probe entry is in the log and not applied yet. The entry cannot be lost while this member leads.
     var isAsked: Bool { awaitedIndex != nil }
 
-    /// An entry was put into the log, at this index or before; nil if none was.
+    /// Records an attempt to append a probe entry. The entry is at or before `index`, which is nil if none was
+    /// appended.
     mutating func asked(upTo index: UInt64?, _ now: Instant) {
         if let index { awaitedIndex = index }
         retryAt = now.advanced(milliseconds: Limits.unusedRetryMilliseconds)
     }
 
-    /// Whether the entry has been applied. Returns true only once.
+    /// Whether the probe entry has been applied. Returns true only once for each probe.
     mutating func isAnswered(_ appliedIndex: UInt64) -> Bool {
         guard let index = awaitedIndex, index <= appliedIndex else { return false }
         awaitedIndex = nil
         return true
     }
 
-    /// The leader has changed: the entry in the log may be lost.
+    /// Stops waiting for the probe entry, because it may have been lost when the leader changed.
     mutating func leaderChanged() { awaitedIndex = nil }
 }
 
@@ -86,7 +89,7 @@ extension QuorumMember {
         lease.asked(upTo: isAsked ? replica.group.lastPosition.index : nil, node.now)
     }
 
-    /// Asks for the deletion of the queue if it is still unused after the entry was applied.
+    /// Asks for the deletion of the queue if it is still unused once the entry from `probeIfUnused` has been applied.
     func deleteIfUnused() {
         guard lease.isAnswered(replica.group.appliedIndex), isUnusedTooLong,
             let host = node.quorum.queue(queue)?.queue.virtualHost

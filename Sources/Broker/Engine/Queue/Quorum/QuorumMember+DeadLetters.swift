@@ -1,11 +1,12 @@
 internal import WarrenJournal
 internal import WarrenRaft
 
-/// How far the leader of a queue has handed over its dead letters.
+/// The progress of a quorum queue's leader in publishing dead letters to their target queues.
 struct DeadLettering {
     /// Whether dead letters are in flight, or the node has no budget for them now.
     fileprivate var isWaiting = false
-    /// The last dead letter that has arrived, and the last one whose arrival was put into the log.
+    /// `arrived` is the number of the last dead letter that has reached its targets. `logged` is the last such number
+    /// that has been proposed to the log.
     fileprivate var arrived: UInt64 = 0
     fileprivate var logged: UInt64 = 0
     /// If the next dead letter had no target queue or the target was full, when to offer it again, in nanoseconds on
@@ -15,7 +16,8 @@ struct DeadLettering {
     fileprivate var pause: UInt64 = 0
     /// How many dead letters are offered at once. It adapts to how many the target queues accepted last time.
     fileprivate var window = 1
-    /// For dead letters that were offered and have not arrived everywhere, by number: the queues that have them.
+    /// The ids of the queues that have accepted each dead letter, by dead letter number. An entry is removed once the
+    /// dead letter has reached all its targets.
     fileprivate var takenBy: [UInt64: Set<UInt64>] = [:]
 }
 
@@ -24,9 +26,10 @@ struct DeadLettering {
 /// progress in the log. If the leader fails in between, the next leader hands over the rest, and may repeat messages
 /// that had arrived.
 ///
-/// With the strategy `at-least-once` a dead letter also stays while no queue is bound for it, or while one of its queues
-/// is full, and the later ones wait behind it (RabbitMQ, "Quorum Queues": at-least-once dead-lettering). Only the target
-/// knows whether it has room, and a commit cannot be refused. So these dead letters are published with confirms.
+/// With the strategy `at-least-once` a dead letter also stays while no queue is bound for it, or while one of its
+/// target queues is full, and later dead letters wait behind it (RabbitMQ, "Quorum Queues": at-least-once
+/// dead-lettering). Only the target knows whether it has room, and a commit cannot be refused. So these dead letters
+/// are published with confirms.
 extension QuorumMember {
     func handOverDeadLetters() {
         if let retryAt = deadLettering.retryAt, retryAt <= node.now.nanoseconds { deadLettering.retryAt = nil }
@@ -67,11 +70,11 @@ extension QuorumMember {
             }
         }
         guard !waitingNumbers.isEmpty else { return resumeHandover() }
-        // The machine may still have earlier limits.
+        // Use the queue's current limits, because those in the state machine may be out of date.
         if quorum.limits.keepsDeadLetters { offer(from: quorum) } else { commit(from: quorum) }
     }
 
-    /// The dead letter with a number, with its new routing key and headers; see `Node.deadLetter(ofDropped:)`.
+    /// Builds dead letter `number` with its new routing key and headers; see `Node.deadLetter(ofDropped:)`.
     private func deadLetter(_ number: UInt64, of quorum: QuorumQueue, keeps: ([Queue], Int) -> Bool) -> Node.Dropped {
         let entry = machine.deadLetters[Int(number - machine.deadLettersTaken - 1)]
         guard let target = quorum.deadLetters, let reason = entry.dropReason else { return .gone }
@@ -148,6 +151,8 @@ extension QuorumMember {
         answered(())
     }
 
+    /// Called when all target queues have answered an offer. If none refused, doubles the window. Otherwise shrinks the
+    /// window and retries after a growing pause.
     private func offered(_ numbers: Range<UInt64>, firstRefused: UInt64) {
         let arrived = numbers.prefix { $0 < firstRefused }
         if !arrived.isEmpty { deadLettering.pause = 0 }
@@ -210,8 +215,8 @@ extension Node {
         let route = CachedRoute(
             key: letter.route.key, virtualHost: letter.route.virtualHost, exchange: letter.route.exchange,
             queues: letter.queues, dependsOnHeaders: false, version: topology.version, kind: .keptDeadLetter)
-        // A publish gets one answer for all its queues. Only local queues can share a publish, because they accept or
-        // refuse the message together.
+        // A publish gets one answer for all its queues. Local queues accept or refuse the message together, so they
+        // share one publish. Every other queue gets a publish of its own.
         let local = letter.queues.filter(\.isLocal)
         let groups = (local.isEmpty ? [] : [local]) + letter.queues.filter { !$0.isLocal }.map { [$0] }
         var acceptingQueues: [Queue] = []

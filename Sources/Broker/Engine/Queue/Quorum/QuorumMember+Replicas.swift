@@ -8,7 +8,7 @@ extension QuorumMember {
         case isMember, isNotMember, isLast
         /// The member's node cannot be reached, or it has not caught up.
         case isDown, isLearner
-        /// Another change, or another transfer, is under way.
+        /// Another membership change or a leadership transfer is under way.
         case isBusy
 
         var text: String {
@@ -27,15 +27,16 @@ extension QuorumMember {
     /// Adds a member on a node, which catches up before it votes.
     func addReplica(on node: UInt32) throws(Refusal) {
         guard memberID(on: node) == nil else { throw .isMember }
-        // The log only grows, so this incarnation was not used before. If the node has had a higher one, it answers
-        // with the one that it needs.
+        // Use the next log index as the member's incarnation. The log only grows, so that number was not used before.
+        // If the node has had a higher incarnation, it replies with the one that it needs.
         try change(.addLearner(MemberID(node: node, incarnation: replica.group.lastPosition.index + 1)))
     }
 
     func removeReplica(on node: UInt32) throws(Refusal) {
         guard let member = memberID(on: node) else { throw .isNotMember }
         let membership = replica.group.membership
-        // With two members on one node, one is replacing the other, which has lost its data.
+        // If the node has two members, a new one is still replacing one that has lost its data, so wait for that to
+        // finish.
         guard !(membership.voters + membership.learners).contains(where: { $0.node == node && $0 != member }) else {
             throw .isBusy
         }

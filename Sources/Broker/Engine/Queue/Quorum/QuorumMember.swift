@@ -29,12 +29,13 @@ final class QuorumMember: ReplicatedMachine {
     private var loggedBytes = 0
     /// The commands that have been put into the log in this term.
     private var logged = LoggedCommands(term: 0)
-    /// For each node, the last incarnation whose end was proposed in this term.
+    /// For each node, the latest incarnation for which this leader has proposed a `nodeDown` command in this term.
     private var endedIncarnations: [UInt32: UInt64] = [:]
     private var endedIncarnationsTerm: UInt64 = 0
-    /// The time of the last tick in the log, which drops everything that has expired by then.
+    /// The time of the last `tick` command that was proposed. That command drops the messages that have expired by
+    /// then.
     private var tickedUpTo: UInt64 = 0
-    /// A tick that the log refused is tried again from this time on.
+    /// When to propose a `tick` command again after the log has refused one.
     private var tickRetryAt: UInt64 = 0
     /// Nodes that have come back, and the index that their members must reach to have caught up.
     private var catchingUp: [(node: UInt32, index: UInt64)] = []
@@ -45,11 +46,11 @@ final class QuorumMember: ReplicatedMachine {
     private var limitAgainAt: UInt64?
     /// When to ask nodes again about the outcome of their transactions, in the node's nanoseconds; nil to ask at once.
     var askAgainAt: UInt64?
-    /// Dead letters on their way.
+    /// The progress in publishing this queue's dead letters.
     var deadLettering = DeadLettering()
     /// How long the queue has been unused.
     var lease: QuorumLease
-    /// Entries that could not be read, because another version wrote them.
+    /// The number of log entries that could not be read, because another version wrote them.
     private(set) var unreadable = 0
 
     /// Starts the member on this node from its records in the journal.
@@ -61,7 +62,8 @@ final class QuorumMember: ReplicatedMachine {
         self.node = node
         let state = try stored.state(beginning: beginning)
         var limits = limits
-        // The machine keeps dead letters only after an entry of the log has said so: see `QuorumLimits`.
+        // Dead-lettering starts only with a log entry that turns it on, so that replaying the log of an earlier version
+        // does not repeat dead letters; see `QuorumLimits.switches`.
         limits.deadLetters = false
         machine = QuorumMachine(limits: limits)
         if let (_, bytes) = stored.snapshot {
@@ -105,12 +107,12 @@ final class QuorumMember: ReplicatedMachine {
         guard let header = batch.withUnsafeBytes({ QuorumBatchHeader($0) }) else { return }
         if logged.term != replica.group.term { logged = LoggedCommands(term: replica.group.term) }
         let next = machine.nextNumber(of: header.node, incarnation: header.incarnation)
-        // The node gets its answers when the batch is applied, so they can have been lost only if it has been applied
-        // already. Otherwise a batch that is in the log is ignored.
+        // Ignore a resent batch that is in the log but not applied yet, because its answers are still to come. A batch
+        // that has been applied is logged again, because its answers may have been lost.
         let isApplied = header.end <= next ?? 1
         guard isApplied || !logged.contains(header) else { return }
-        // The first batch after a node's restart ends the consumers from before it, as if their clients had returned
-        // what they held. The delivery limit must not count a restart, so they end before that batch.
+        // Applying a restarted node's first batch would end its old consumers as if their clients had requeued their
+        // messages. A restart must not count towards the delivery limit, so end these consumers first with `nodeDown`.
         if next == nil, header.incarnation > 1 { endConsumers(on: header.node, through: header.incarnation - 1) }
         // If the log refuses the batch now, the node sends it again, because it gets no answer.
         if propose(batch) { logged.add(header) }
@@ -128,10 +130,12 @@ final class QuorumMember: ReplicatedMachine {
         if replica.isLeader { replica.wake() }
     }
 
-    /// Whether this node knows the queue's final limits and dead-letter target. An earlier leader may have known more.
+    /// Whether this node knows the queue's final limits and dead-letter target. It does not if the limits in the log
+    /// come from newer metadata than this node has applied.
     var areLimitsFinal: Bool { node.areLimitsFinal && machine.limits.metadataIndex <= metadataIndex }
 
-    /// The index of a single node also counts changes that a restart forgets, so it can decrease.
+    /// The metadata index to store with the limits. It is always 0 on a single node, whose own index can decrease
+    /// because it also counts changes that a restart forgets.
     private var metadataIndex: UInt64 { node.cluster == nil ? 0 : node.topology.index }
 
     /// Puts the queue's limits into the log if they differ from those in the log. Limits that are not final yet are
@@ -155,7 +159,8 @@ final class QuorumMember: ReplicatedMachine {
         wanted.metadataIndex = logged.metadataIndex
         guard wanted != logged || isUncertain else { return }
         wanted.metadataIndex = metadataIndex
-        // The batch carries no time, so that the new limits apply to messages that have expired since the last batch.
+        // Do not stamp this batch with the time. The queue's clock then stands still, so messages that have expired
+        // since the last batch are dropped under the new limits.
         var batch = QuorumBatch.ofLeader()
         batch.limit(wanted)
         // If the log refuses them now, they are tried again at the next event.
@@ -180,7 +185,7 @@ final class QuorumMember: ReplicatedMachine {
     }
 
     private func redirect(_ origin: UInt32, _ incarnation: UInt64) {
-        // The queue on this node asks this member for the leader.
+        // The local `QuorumQueue` needs no redirect, because it reads the leader directly from this member.
         guard origin != node.number else { return }
         tell(origin, incarnation) { $0.redirect(to: leader) }
         sendReplies()
@@ -208,6 +213,7 @@ final class QuorumMember: ReplicatedMachine {
         endConsumersOfFailedNodes()
         replica.promoteLearners()
         noteWhoHasCaughtUp()
+        // The state machine has no clock, so expiring a message takes a log entry that carries the current time.
         if let expiry = machine.nextExpiry, expiry <= node.wallMilliseconds, tickedUpTo < expiry,
             tickRetryAt <= node.wallMilliseconds
         {
@@ -276,7 +282,7 @@ final class QuorumMember: ReplicatedMachine {
         guard !resumes.isEmpty, replica.group.hasCaughtUpAsLeader else { return }
         let waiting = resumes
         resumes.removeAll()
-        // The effects of earlier entries go first.
+        // Send the effects of earlier entries before the redeliveries.
         emit()
         for resume in waiting {
             let redelivery = machine.redeliver(
@@ -325,8 +331,8 @@ final class QuorumMember: ReplicatedMachine {
         if replica.isLeader { announceLeadership() }
     }
 
-    /// Tells the other nodes that use the queue that this member leads now. A node without a member would not notice,
-    /// and its consumers would wait for deliveries that were lost with the change.
+    /// Tells the other nodes that use the queue that this member leads now. A node without a member of this queue would
+    /// not notice otherwise, and its consumers would wait for deliveries that were lost with the change.
     private func announceLeadership() {
         for origin in machine.origins where origin.node != node.number {
             tell(origin.node, origin.incarnation) { $0.redirect(to: node.number) }
@@ -359,8 +365,8 @@ final class QuorumMember: ReplicatedMachine {
         return group.appliedIndex > group.snapshot.position.index
     }
 
-    /// How many bytes the log, or removed messages, may occupy before a snapshot is due. An idle queue holds on to this
-    /// memory, so the allowance is small while publishers wait for memory.
+    /// How many bytes the log, or batches that mostly hold removed messages, may occupy before a snapshot is due. An
+    /// idle queue holds on to this memory, so the allowance is small while publishers wait for memory.
     private var spareBytes: Int {
         node.alarms.isMemoryShort ? Limits.snapshotPieceBytes : node.configuration.quorumLogBytes
     }
@@ -373,8 +379,9 @@ final class QuorumMember: ReplicatedMachine {
 
     var entriesKept: UInt64 { Limits.quorumEntriesKept }
     var snapshotBytes: Int { machine.liveBytes }
-    /// Memory of its messages, log and snapshots, in bytes. The log shares the newest messages with the queue. The entries
-    /// that always stay for other members do not count, because nothing would free their memory.
+    /// The memory that the member's messages, log and snapshots use, in bytes. The log and the queue share the newest
+    /// messages, so only the larger of the two counts. The log entries that are always kept for lagging members are
+    /// left out, because nothing would free their memory.
     var residentBytes: Int {
         let logBytes = max(loggedBytes, replica.group.logBytes - Limits.quorumKeptBytes)
         return max(machine.residentBytes, logBytes) + replica.residentBytes
@@ -397,7 +404,7 @@ final class QuorumMember: ReplicatedMachine {
 
     func install(_ snapshot: [UInt8]) throws(SnapshotUnreadable) {
         machine = try Self.read(snapshot)
-        // The queue may have been used meanwhile.
+        // The snapshot may cover uses of the queue that this member never saw, so restart the idle timer.
         lease.renew(node.now)
         #if PLANTED_FAULTS
             machine.plantedFault = node.plantedFault
@@ -425,6 +432,7 @@ final class QuorumMember: ReplicatedMachine {
         }
         // order-free: an array
         for ended in effects.ended { tell(ended.node, ended.incarnation) { $0.gone(ended.consumer) } }
+        // Limit the bytes delivered to each other node. Consumers past the limit are told to ask for the rest.
         var sent: [UInt32: Int] = [:]
         var heldBack: [(node: UInt32, incarnation: UInt64, consumer: UInt64)] = []
         for delivery in effects.deliveries {

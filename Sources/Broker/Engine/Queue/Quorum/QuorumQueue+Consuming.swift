@@ -59,7 +59,8 @@ extension QuorumQueue {
         return nil
     }
 
-    /// The channel that asks, if it is still open. Nothing may start for a closed channel, because it would never end.
+    /// The requesting channel, if it is still open. A subscription must not start on a closed channel, because nothing
+    /// would ever end it.
     private func openChannel(_ reference: ChannelReference) -> Channel? {
         node.channel(reference).flatMap { $0.phase == .open ? $0 : nil }
     }
@@ -81,7 +82,7 @@ extension QuorumQueue {
     private func get(isAutomaticAck: Bool, _ origin: Origin) -> NodeAnswer? {
         switch origin {
         case .channel(let channel): guard openChannel(channel) != nil else { return .done }
-        // Each request has a pseudo-consumer of its own, which ends after the answer.
+        // Each request of the control plane gets a pseudo-consumer of its own, which ends after the answer.
         case .control: break
         case .node, .check: return .empty
         }
@@ -112,7 +113,8 @@ extension QuorumQueue {
             readyCount = Int(clamping: value)
             node.answer(
                 request.origin, .declared(queue: queue.name, messages: readyCount, consumers: counts.consumers))
-        // The leader considered this node down and forgot the answer. Asking again changes nothing.
+        // The leader considered this node down and forgot the answer. It is safe to ask again, because counting has no
+        // side effects.
         case (.count, .forgotten): askForCount(request.origin)
         case (.purge, .purged):
             readyCount = 0
@@ -143,7 +145,7 @@ extension QuorumQueue {
             if case .node = request.origin { return resume(consumer) }
             node.answer(request.origin, .consuming(consumer, queue))
         case (.attach(let subscription), .inExclusiveUse):
-            // Its channel may have ended.
+            // The subscription is gone if its channel has closed meanwhile.
             guard subscriptions[subscription.id] === subscription else { return }
             forget(subscription)
             if case .node = request.origin, let consumer = subscription.consumer {
@@ -201,7 +203,7 @@ extension QuorumQueue {
     func receive(_ id: UInt64, _ sequence: UInt64, count: UInt32, _ message: UnsafeRawBufferPointer) {
         guard let subscription = subscriptions[id], sequence > subscription.received else { return }
         guard sequence == subscription.received + 1 else {
-            // An earlier delivery was lost with its leader.
+            // There is a gap: an earlier delivery was lost, for example in a change of leader. Ask for it again.
             if !subscription.isBehind, !subscription.isFull { resume(subscription) }
             return
         }
@@ -210,7 +212,8 @@ extension QuorumQueue {
             return answerGet(subscription, sequence, count, message)
         }
         guard !consumer.isCancelled else {
-            // The queue requeues it, like every delivery that has not reached the client.
+            // Drop the delivery. When the leader applies the cancellation, it requeues every delivery that has not
+            // reached the client.
             subscription.received = sequence
             return
         }
@@ -228,7 +231,8 @@ extension QuorumQueue {
         }
     }
 
-    /// The leader holds deliveries back until they are asked for.
+    /// Handles the leader's notice that it is holding back deliveries. Asks for them at once if the consumer can take
+    /// them; otherwise `resume` asks later.
     func leaderHoldsMore(for subscription: QuorumSubscription) {
         subscription.isFull = true
         let isForGets = subscription.consumer == nil
@@ -256,16 +260,16 @@ extension QuorumQueue {
         }
         readyCount = waiting.ready
         node.answer(waiting.origin, .got(entry, queue))
-        // With automatic acknowledgement a sent message counts as received.
+        // With automatic acknowledgement, this node acks the message as soon as it has been sent to the client.
         if waiting.isAutomaticAck { settle(subscription.id, sequence, .ack) }
     }
 
-    /// Whether the queue has not answered a `basic.get` of a channel yet.
+    /// Whether a `basic.get` of this subscription is still waiting for the leader's answer.
     private func isGetting(_ subscription: QuorumSubscription) -> Bool {
         requests.contains { if case .get(let other, _) = $0.request.kind { other === subscription } else { false } }
     }
 
-    /// Requeues early deliveries that no request waits for any more.
+    /// Requeues the `basic.get` deliveries that arrived ahead of their answer, once no request is waiting for them.
     private func requeueEarlyDeliveries(_ subscription: QuorumSubscription) {
         guard !subscription.early.isEmpty, !isGetting(subscription) else { return }
         let sequences = subscription.early.keys.sorted()
@@ -286,7 +290,8 @@ extension QuorumQueue {
     private func deliver(
         _ sequence: UInt64, _ count: UInt32, _ message: UnsafeRawBufferPointer, to consumer: Consumer, _ id: UInt64
     ) {
-        // A first delivery to a consumer has no count, as in RabbitMQ. A malformed message stays unacknowledged in the queue.
+        // A first delivery to a consumer has no `x-delivery-count` header, as in RabbitMQ. A malformed message stays
+        // unacknowledged in the queue.
         guard let entry = entry(sequence, count == 0 ? nil : count, message, id) else { return }
         consumer.channel.deliver(entry, from: consumer.queue, to: consumer)
         consumer.wasServed = true
@@ -310,9 +315,9 @@ extension QuorumQueue {
 
     // MARK: Ending
 
-    /// The queue has been deleted before it answered.
+    /// Answers a request that was still waiting when the queue was deleted.
     func isGone(for request: QuorumRequest) {
-        // Nothing is left that a transaction could settle.
+        // The deliveries were deleted with the queue, so the transaction has nothing to settle here and may go ahead.
         if case .prepare(let preparation) = request.kind { return preparation.answered(isWhole: true, in: node) }
         node.answer(request.origin, .failed(.noQueue(queue.name, queue.virtualHost.name)))
     }
@@ -329,7 +334,8 @@ extension QuorumQueue {
     func end(_ id: UInt64) {
         guard let subscription = subscriptions[id] else { return }
         forget(subscription)
-        // When the node stops, no client has failed: nothing that comes back counts towards the delivery limit.
+        // A shutdown is not the client's fault, so report nothing as delivered. The requeued messages then do not count
+        // towards the delivery limit.
         tell { $0.end(id, delivered: node.isShuttingDown ? 0 : subscription.delivered) }
     }
 }

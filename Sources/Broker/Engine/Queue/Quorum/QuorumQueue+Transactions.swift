@@ -1,4 +1,4 @@
-/// The part of a quorum queue in transactions.
+/// The commands that transactions send to a quorum queue.
 extension QuorumQueue {
     /// Adds one command. `CommitWaiter.partEnded` tells the waiter when it has been applied.
     func enqueue(for waiter: any CommitWaiter, _ write: (inout QuorumBatch) -> Void) {

@@ -16,7 +16,7 @@ final class QuorumQueue {
         let bytes: [UInt8]
     }
 
-    /// Owns this object. Not used any more when the queue is deleted.
+    /// Unowned: the queue owns this object, and this reference is not used after the queue is deleted.
     unowned let queue: Queue
     /// Unowned: the node outlives everything it owns.
     unowned(unsafe) let node: Node
@@ -72,8 +72,8 @@ final class QuorumQueue {
     func command(_ write: (inout QuorumBatch) -> Void) -> UInt64 {
         if batch == nil {
             batchFirst = next
-            // The floor must not pass `confirmed`: a later publish may have been refused, and this node does not know
-            // it yet.
+            // The floor tells the leader which stored answers it may discard. It must not pass the first unconfirmed
+            // command, because that may be a publish whose refusal has not reached this node yet.
             batch = QuorumBatch(
                 node: node.number, incarnation: node.incarnation, first: next,
                 floor: min(requests.first?.number ?? .max, confirmed + 1))
@@ -95,7 +95,7 @@ final class QuorumQueue {
     /// Adds a command that the queue answers.
     func ask(_ request: QuorumRequest, _ write: (inout QuorumBatch) -> Void) {
         finishSettling()
-        // Added before the batch begins, so that the batch's floor is not above this request.
+        // Record the request first, because `command` may begin a batch, whose floor must not be above this request.
         requests.append((next, request))
         _ = command(write)
     }
@@ -149,6 +149,7 @@ final class QuorumQueue {
         Limits.quorumRetryMilliseconds + UInt64(sentBytes / Limits.quorumRetryBytes)
     }
 
+    /// Sets a timer for `retryAt`, unless one is already set to fire by then.
     private func watch() {
         guard let retryAt, timerDeadline.map({ retryAt < $0 }) ?? true else { return }
         timerDeadline = retryAt
@@ -157,7 +158,7 @@ final class QuorumQueue {
 
     /// A timer of this queue has fired.
     func timeIsDue() {
-        // A timer that an earlier one has replaced fires too.
+        // Timers are never cancelled, so ignore one that has been superseded.
         guard let due = timerDeadline, due <= node.now else { return }
         timerDeadline = nil
         guard let retryAt else { return }
@@ -207,7 +208,7 @@ final class QuorumQueue {
         }
     }
 
-    /// Another policy is in force: the leader puts its limits into the log.
+    /// Adopts the limits and the dead-letter target of a new policy. The leader then puts the limits into the log.
     func limit(_ limits: QuorumLimits, deadLetters: DeadLetterTarget?) {
         self.limits = limits
         self.deadLetters = deadLetters
@@ -238,7 +239,8 @@ final class QuorumQueue {
         noteBusy()
     }
 
-    /// A node has answered as only a leader does: it can be sent all waiting commands.
+    /// Called when a node sends a reply that only a leader sends. If that node was not known to lead, all waiting
+    /// batches are now sent to it.
     private func hasAnswered(_ leader: UInt32) {
         guard target.hasAnswered(leader), sent.count > 1 else { return }
         retryAt = node.now
@@ -253,8 +255,8 @@ final class QuorumQueue {
         if member == nil { resendEverything() }
     }
 
-    /// A node can be reached again; what was on its way to it may have been lost with the link. If it leads, it may have
-    /// ended the consumers here.
+    /// Called when a peer is reachable again. Commands on their way to it may have been lost with the link. If the peer
+    /// is the leader, it may also have ended this node's consumers.
     func peerUp(_ peer: UInt32) {
         if target.node == nil { target.choose(member?.leader, or: candidates) }
         if target.node == peer, target.isKnown { return leads(peer) }
@@ -292,7 +294,7 @@ final class QuorumQueue {
 
     private func redirected(to leader: UInt32, by asked: UInt32) {
         guard member?.leader == nil else { return }
-        // A new leader names itself. Deliveries may have been lost with the old one.
+        // A redirect to the sender itself announces a new leader. Deliveries may have been lost with the old leader.
         if leader == asked { return leads(leader) }
         guard target.node == asked || target.node == nil else { return }
         if leader == 0 || !node.replicas.upNodes.contains(leader) {
@@ -306,9 +308,9 @@ final class QuorumQueue {
     private func confirm(upTo number: UInt64) {
         guard number > confirmed, number < next else { return }
         confirmed = number
-        // The leader is answering. It ignores commands that are in its log already, so an early retry costs only
-        // bandwidth. A retry that is due is not postponed: consumers may be waiting for it, and each confirm would
-        // delay it again.
+        // The leader is answering, so restart the retry timer with the shortest timeout. An early retry costs only
+        // bandwidth, because the leader ignores commands that are already in its log. A retry that is already due is
+        // not postponed, because consumers may be waiting for it and each confirm would delay it again.
         if retryAt.map({ $0 > node.now }) ?? true {
             retryAt = sent.isEmpty ? nil : node.now.advanced(milliseconds: Limits.quorumRetryMilliseconds)
             watch()
@@ -330,7 +332,7 @@ final class QuorumQueue {
         }
     }
 
-    /// Refuses one publish. Otherwise it would be confirmed together with others.
+    /// Nacks one publish and removes it from `publishes`, so that the next cumulative confirm does not cover it.
     private func refuse(_ number: UInt64) {
         guard number > confirmed else { return }
         if let refused = publishes.remove(number) { tell(refused, isRefused: true) }

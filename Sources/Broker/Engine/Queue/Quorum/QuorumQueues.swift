@@ -3,12 +3,13 @@ final class QuorumQueues {
     private var queues: [UInt64: QuorumQueue] = [:]
     /// The members on this node, by queue id. Adding or removing one counts as `activity`.
     private var members: [UInt64: QuorumMember] = [:] { didSet { activity &+= 1 } }
-    /// Queues with commands to hand over, in the order in which they got them.
+    /// The queues that have commands to send at the next `flush`, in the order in which they became busy.
     private var busy: [QuorumQueue] = []
-    /// The consumers of each channel, which end with it.
+    /// For each channel, its consumer ids and their queues, so that the consumers can be ended when the channel closes.
     private var consumers: [ChannelReference: [UInt64: QuorumQueue]] = [:]
     private var lastConsumer: UInt64 = 0
-    /// Grows with every entry that a member applies, with every snapshot, and when a member is added or removed.
+    /// A change counter that tells `residentBytes` when to measure again. It grows with every entry that a member
+    /// applies, with every snapshot, and when a member is added or removed.
     var activity: UInt64 = 0
     /// Bytes of commands that no leader has applied yet.
     private var backlog = 0
@@ -23,16 +24,16 @@ final class QuorumQueues {
     /// All members, by the ids of their queues.
     var sortedMembers: [QuorumMember] { members.values.sorted { $0.queue < $1.queue } }
 
-    /// Whether so many commands wait for all queues together that each queue may have only a few.
+    /// Whether the combined backlog of all queues is so large that each queue is limited to a smaller backlog.
     @inline(__always)
     var isBackedUp: Bool { backlog > Limits.quorumBacklogBytes }
-    /// Whether there are commands to hand over.
+    /// Whether any queue has commands to send to its leader.
     var isBusy: Bool { !busy.isEmpty }
 
     func add(_ queue: QuorumQueue) { queues[queue.queue.id] = queue }
     func add(_ member: QuorumMember) { members[member.queue] = member }
 
-    /// The queue is deleted.
+    /// Forgets a deleted queue, together with its member and its consumers.
     func remove(_ id: UInt64) {
         members[id] = nil
         guard let queue = queues.removeValue(forKey: id) else { return }
@@ -53,7 +54,7 @@ final class QuorumQueues {
         return measured.bytes + backlog
     }
 
-    /// Members with long logs write snapshots now, because their logs take memory.
+    /// Wakes all members, so that those with long logs write a snapshot and free the log's memory.
     func memoryIsShort() { for member in sortedMembers { member.replica.wake() } }
 
     func backlogChanged(by bytes: Int) { backlog += bytes }
@@ -80,7 +81,7 @@ final class QuorumQueues {
         consumers[channel, default: [:]][consumer] = queue
     }
 
-    /// A consumer has ended before its channel.
+    /// Stops tracking a consumer that has ended while its channel stays open.
     func forget(_ consumer: UInt64, of owner: Origin) {
         if case .channel(let channel) = owner { consumers[channel]?[consumer] = nil }
     }

@@ -31,7 +31,7 @@ struct QuorumReply {
     mutating func confirmed(_ number: UInt64) { write(.confirmed, number) }
     /// A publish was refused.
     mutating func refused(_ number: UInt64) { write(.refused, number) }
-    /// Commands are missing from this one on.
+    /// Asks the node to resend its commands, because the one with this number never arrived.
     mutating func gap(_ number: UInt64) { write(.gap, number) }
     /// The consumer is unknown: its deliveries have been requeued.
     mutating func gone(_ consumer: UInt64) { write(.gone, consumer) }
@@ -52,7 +52,8 @@ struct QuorumReply {
         bytes.appendNumber(leader ?? 0)
     }
 
-    /// Asks for the outcome of a transaction from an earlier start of the node, for which deliveries are kept.
+    /// Asks whether a transaction from before the node's restart was committed, because the queue still holds
+    /// deliveries for it.
     mutating func inDoubt(_ name: PreparedName) {
         bytes.append(Kind.inDoubt.rawValue)
         name.append(to: &bytes)

@@ -3,7 +3,7 @@ internal import WarrenRaft
 
 /// The settings in the declaration of a quorum queue (RabbitMQ, "Quorum Queues").
 struct QuorumSettings {
-    /// The nodes of its first members, ascending.
+    /// The nodes of the queue's initial members, in ascending order.
     var members: [UInt32]
     /// The membership that the group begins with.
     var beginning: Membership
@@ -78,8 +78,8 @@ extension QuorumLimits {
             rejectsPublishes: limits.rejectsPublishes && !limits.deadLettersRefused, messageTTL: limits.messageTTL,
             deliveryLimit: deliveryLimit.map { UInt32(clamping: $0) }, deadLetters: deadLetters != nil,
             hasSingleActiveConsumer: definition.hasSingleActiveConsumer)
-        // Only a queue that refuses publishes can bound what it keeps (RabbitMQ, "Quorum Queues": activating
-        // at-least-once dead-lettering).
+        // At-least-once requires `reject-publish`, because nothing else bounds the number of dead letters that the
+        // queue keeps (RabbitMQ, "Quorum Queues": activating at-least-once dead-lettering).
         let strategy =
             definition.arguments[QuorumSettings.deadLetterStrategy] ?? policy?.definition["dead-letter-strategy"]
         keepsDeadLetters = self.deadLetters && rejectsPublishes && strategy?.text == QuorumSettings.atLeastOnce

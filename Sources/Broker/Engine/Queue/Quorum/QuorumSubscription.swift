@@ -16,7 +16,7 @@ final class QuorumSubscription {
     let owner: Origin
     /// Nil for `basic.get`.
     let consumer: Consumer?
-    /// The sequence of the last delivery before the first gap.
+    /// The sequence up to which all deliveries have been received from the leader.
     var received: UInt64 = 0
     var pending = Deque<Pending>()
     var pendingBytes = 0
@@ -26,7 +26,8 @@ final class QuorumSubscription {
     var isStarted = false
     /// Deliveries may be missing, and the leader has been asked for them.
     var isBehind = false
-    /// Whether to ask for missing deliveries. A consumer that the queue has not confirmed is not in the queue yet.
+    /// Whether to ask for missing deliveries. This waits until the consumer is attached, because the leader may not
+    /// know it before that.
     var mustResume: Bool { isBehind && isAttached }
     /// More deliveries arrived than can be buffered here. The rest are requested when there is room.
     var isFull = false

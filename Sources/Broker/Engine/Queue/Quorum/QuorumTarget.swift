@@ -4,7 +4,7 @@ struct QuorumTarget {
     private(set) var node: UInt32?
     /// Whether the node is known to lead. Until that is known, it is sent only the first batch.
     private(set) var isKnown = false
-    /// Commands have been sent again since the node last answered.
+    /// Whether commands have been resent since the node last answered. If so, the next retry chooses a node afresh.
     private var isAnswerDue = false
     /// The candidate to ask next while no leader is known.
     private var nextCandidate = 0
@@ -23,7 +23,8 @@ struct QuorumTarget {
         nextCandidate += 1
     }
 
-    /// All waiting commands are about to be sent again: chooses another node if this one has not answered.
+    /// Call this before resending the waiting commands. Chooses a node afresh if the current one is not known to lead
+    /// or did not answer the previous retry.
     mutating func askAgain(_ leader: UInt32?, or candidates: () -> [UInt32]) {
         if !isKnown || isAnswerDue { choose(leader, or: candidates) }
         isAnswerDue = true
@@ -36,7 +37,7 @@ struct QuorumTarget {
         isAnswerDue = false
     }
 
-    /// A node has answered as only a leader does; returns whether it was not known to lead.
+    /// Records a reply that only a leader sends. Returns true if no leader was known until now.
     mutating func hasAnswered(_ leader: UInt32) -> Bool {
         isAnswerDue = false
         guard !isKnown else { return false }

@@ -1,7 +1,8 @@
 internal import WarrenAMQP
 internal import WarrenJournal
 
-/// The two ends of a relay on a channel: publishes that another node sends, and settlements that go to a home.
+/// A channel's use of relays: receiving the publishes that another node forwards, and sending settlements to a queue's
+/// home node.
 extension Channel {
     /// The route and the key of a publish that another node has routed; nil if the bytes are malformed.
     func relayRoute(_ payload: UnsafeRawBufferPointer) -> (route: CachedRoute, key: UnsafeRawBufferPointer)? {
@@ -11,8 +12,8 @@ extension Channel {
         if let known = lastRoute, known.answers(payload, version: node.topology.version) {
             return (known, key)
         }
-        // Deleted queues are left out. If another node leads a queue by now, the message is refused, or passed on with
-        // its transaction.
+        // Deleted queues are left out. A queue that has moved to another node stays in the route: a message for it is
+        // later refused or, if it belongs to a transaction, forwarded.
         let queues = ids.compactMap { node.queue(id: $0) }.filter { !$0.isForReplies }
         let route = CachedRoute(
             key: Array(payload), virtualHost: connection.virtualHost, exchange: relays.exchange, queues: queues,
@@ -22,7 +23,8 @@ extension Channel {
         return (route, key)
     }
 
-    /// Makes the publishes since the last mark a transaction of the node at the other end.
+    /// Handles a `RelayMark`, which groups the publishes since the previous mark into one transaction of the sending
+    /// node.
     func receiveRelayMark(_ payload: UnsafeRawBufferPointer) throws(ProtocolException) {
         var reader = WireReader(payload.dropFirst(4))
         guard let mark = try? RelayMark(decoding: &reader), reader.remaining == 0, transaction != nil else {
@@ -31,7 +33,8 @@ extension Channel {
         transaction?.marks.append((transaction?.publishes.count ?? 0, mark.transaction, mark.isRepeated))
     }
 
-    /// Sends a settlement to the node that made the delivery. Returns that node, or nil if it has forgotten it.
+    /// Sends a settlement to the node that made the delivery. Returns that node, or nil if that node has forgotten the
+    /// delivery.
     func settleRelayed(_ delivery: UnackedDelivery, _ settlement: Settlement) -> UInt32? {
         // order-free: there is one at most
         guard let relay = connection.relays.values.first(where: { $0.number == delivery.entry.relay }),
@@ -40,9 +43,9 @@ extension Channel {
         return relay.home
     }
 
-    /// The channel is closing while a settlement of multiple deliveries is under way. Forwards the rest of it now to
-    /// queues on other nodes and to quorum queues, which would otherwise requeue those messages. `Returning` completes
-    /// it for local queues.
+    /// The channel is closing while a settlement of multiple deliveries is under way. Forwards the remaining
+    /// settlements now to queues on other nodes and to quorum queues, which would otherwise requeue those messages.
+    /// `Returning` completes the settlement for local queues.
     func settleDecidedOnOtherNodes() {
         guard let decided = unacked.decided else { return }
         _ = unacked.update(after: 0, limit: .max) { delivery, queue in

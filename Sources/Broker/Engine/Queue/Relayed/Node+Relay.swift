@@ -1,6 +1,6 @@
 internal import WarrenAMQP
 
-/// Clients of other nodes.
+/// Accepts relays, the connections through which other nodes' clients use queues on this node.
 extension Node {
     /// Opens a connection for a client of another node that uses queues here. That node has already authenticated the
     /// client.

@@ -2,15 +2,15 @@ internal import WarrenAMQP
 
 /// The transactions of a relay's channels on the home node.
 extension Relay {
-    /// Something was published or settled on a channel. On a transactional channel it waits for a commit.
+    /// Records a publish or a settlement on a channel. If the channel is transactional, it now needs a commit.
     func noteUse(of channel: RelayChannel) {
         guard channel.isTransactional else { return }
         channel.isUncommitted = true
         mayBeUncommitted = true
     }
 
-    /// Tells the home what a client has decided about a delivery; false if the home has forgotten the delivery or did
-    /// not make it.
+    /// Tells the home that a client has acked, requeued or discarded a delivery. Returns false if the home has
+    /// forgotten the delivery or did not make it.
     func settle(_ delivery: UnackedDelivery, _ settlement: Settlement, on channel: RelayChannel) -> Bool {
         let entry = delivery.entry
         guard entry.relay == number, !channel.isClosing,
@@ -34,7 +34,8 @@ extension Relay {
         }
     }
 
-    /// Whether the client's own commit is under way. It commits this channel later, when its other steps are done.
+    /// Whether the client's own commit is under way. That commit includes this relay channel once its other steps are
+    /// done.
     private func isCommitting(_ channel: RelayChannel) -> Bool {
         if channel.isKept { return true }
         guard let client = channel.client.flatMap(node.channel), case .ending? = client.waiting else { return false }
@@ -58,7 +59,7 @@ extension Relay {
         return channel
     }
 
-    /// The settlements have been sent: commits them and closes the channel.
+    /// Ends what `keep` began, once the settlements have been sent: commits them and closes the channel.
     func letGo(_ channel: RelayChannel) {
         guard !isOver else { return }
         channel.isKept = false

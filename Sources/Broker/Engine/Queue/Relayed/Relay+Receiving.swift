@@ -68,7 +68,8 @@ extension Relay {
                 let client = channel.client.flatMap(node.channel)
             else { return }
             // The leader of a mirrored queue has changed. The consumer moves when this node's metadata names the new
-            // leader. If this home has become the leader again, that may have happened already.
+            // leader. If this same home has become the leader again, the metadata may have changed already, so schedule
+            // the move here too.
             guard !consumer.queue.keeps(consumer) else {
                 return relays.attachLater(to: consumer.queue, after: homeIndex)
             }
@@ -104,8 +105,8 @@ extension Relay {
         }
     }
 
-    /// The home has accepted a consumer that moved there. If the consumer has ended or the queue has moved since, it is
-    /// cancelled.
+    /// Called when the home has accepted a consumer that moved there after a change of leader. Cancels the consumer
+    /// again if it has ended or the queue has moved since.
     private func began(_ consumer: Consumer, on channel: RelayChannel) {
         guard consumer.isCancelled || consumer.queue.relayed?.home != home else {
             return channel.consumers[consumer.tag] = consumer
@@ -114,8 +115,8 @@ extension Relay {
         send(BasicCancel(consumerTag: consumer.tag), on: channel)
     }
 
-    /// The home no longer leads a queue that it was asked about, or is about to delete it. The request goes to the
-    /// current leader as soon as this node knows it.
+    /// Handles `RelayMoved`: the home no longer leads the queue that a request was for, or is about to delete that
+    /// queue. The request is sent again as soon as this node knows the current leader.
     private func moved(
         _ payload: UnsafeRawBufferPointer, on channel: RelayChannel
     ) throws(ClusterFrame.Failure) {

@@ -2,8 +2,9 @@ internal import DequeModule
 internal import WarrenAMQP
 internal import WarrenBasics
 
-/// Lets a client use the queues on one other node, their home. It is the AMQP client of an ordinary connection there,
-/// whose bytes travel in frames of the link (see `RelayEnd`).
+/// Lets a client use the queues that live on one other node, called their home. A relay acts as the AMQP client of an
+/// ordinary connection on the home. That connection's bytes travel over the link between the two nodes (see
+/// `RelayEnd`).
 ///
 /// Each client connection has a relay of its own for each home, opened on first use, so that a slow client does not
 /// block other clients. The home may send more only after the client's socket has accepted the earlier bytes.
@@ -21,17 +22,17 @@ final class Relay {
     private let owner: ConnectionID?
     unowned(unsafe) let relays: Relays
     var node: Node { relays.node }
-    /// The outbox whose transactions the relay carries, if it carries the node's own.
+    /// Set if the relay carries this node's own transactions: the outbox that sends them.
     weak var transactions: TransactionOutbox?
     private var window = RelayWindow()
     var outbox = RelayOutbox()
     /// The first part of a frame that is not complete yet.
     private var inbox: [UInt8] = []
-    /// Whether `inbox` begins with a frame that ends a consumer, which the client must not see before its last
-    /// deliveries.
+    /// Whether parsing is paused at a frame in `inbox` that ends a consumer. The client must receive the consumer's
+    /// last deliveries first.
     private var isHeldUp = false
-    /// Answers from the home that wait until this node has applied the metadata up to `deferredIndex`. Only the node's
-    /// own transactions need this: if another node leads a mirrored queue by now, this node must know it before it
+    /// Answers from the home that are held until this node has applied the metadata up to `deferredIndex`. Only relays
+    /// for a `TransactionOutbox` do this: if a mirrored queue has a new leader, this node must learn that before it
     /// treats the home's answer as a success.
     private var deferredBytes: [UInt8] = []
     private var deferredIndex: UInt64 = 0
@@ -49,10 +50,10 @@ final class Relay {
     var mayBeUncommitted = false
     /// Whether the client's publishes are paused until the relay has room again.
     private var isHoldingReader = false
-    /// The client's connection has ended. The home still carries out what was sent before.
+    /// Whether the client's connection has ended. The home still carries out what was sent before.
     private(set) var isClosing = false
     private(set) var isOver = false
-    /// The home or the link to it is gone: deliveries no longer wait for room.
+    /// Whether the home or the link to it is gone. If so, deliveries no longer wait for room in the client's buffer.
     private var isHomeGone = false
 
     init(number: UInt64, home: UInt32, owner: ConnectionID?, in relays: Relays) {
@@ -66,7 +67,8 @@ final class Relay {
 
     // MARK: Channels
 
-    /// The relay's channel for a client's channel, in the same modes. It is opened on first use.
+    /// The relay's channel for a client's channel, opened on first use. It gets the same confirm mode, transaction mode
+    /// and channel-wide prefetch as the client's channel.
     func channel(for client: Channel) -> RelayChannel {
         let reference = client.reference
         let channel =
@@ -134,7 +136,7 @@ final class Relay {
         channel.consumers.removeAll()
         channel.attaching.removeAll()
         channel.leaving.removeAll()
-        // The home carries out a commit that it was asked for, but its result is not awaited any more.
+        // The home still carries out these commits, but their results will not be read, so report them as unknown.
         for end in channel.commits { end?.partEnded(isDone: false, in: node) }
         channel.commits = []
         channel.transactions?.lost()
@@ -155,7 +157,7 @@ final class Relay {
     }
 
     /// Passes a channel-wide prefetch on to the home. Each home applies it to its own queues, so a channel that
-    /// consumes from several nodes may get that many deliveries from each.
+    /// consumes from several nodes may get `count` deliveries from each node.
     func limit(_ channel: RelayChannel, to count: Int) {
         channel.channelPrefetch = count
         send(BasicQos(prefetchCount: UInt16(clamping: count), global: true), on: channel)
@@ -198,9 +200,10 @@ final class Relay {
                 $0 += bytes
             }
         }
-        // An empty window tells the home that the client is gone, after everything that the client has sent. A home
-        // that has paused reading publishes would not find out otherwise, and would keep the deliveries. With
-        // transactions the home must read on, because they may settle these deliveries.
+        // Once everything from the client has been sent, a window grant of 0 tells the home that the client is gone. A
+        // home that has paused reading publishes would not find out otherwise, and would never requeue the client's
+        // deliveries. Skip this if a channel is transactional: the home must keep reading, because a transaction may
+        // settle those deliveries.
         // order-free: whether there is any
         if isClosing, outbox.isEmpty, !channels.values.contains(where: \.isTransactional) {
             relays.member.write(.relayWindow, number, to: home) { $0.appendNumber(UInt64(0)) }
@@ -271,7 +274,7 @@ final class Relay {
         receiveDeferred(bytes)
     }
 
-    /// Handles bytes that had to wait.
+    /// Parses whatever is left in `inbox`, followed by `bytes`. Resets the link to the home if a frame is malformed.
     private func receiveDeferred(_ bytes: [UInt8]) {
         do throws(ClusterFrame.Failure) {
             try bytes.withUnsafeBufferPointer { bytes throws(ClusterFrame.Failure) in
@@ -283,6 +286,7 @@ final class Relay {
     }
 
     private func receive(_ bytes: UnsafeRawBufferPointer) throws(ClusterFrame.Failure) {
+        // Move the bytes out of `inbox`, so that appending to them does not copy them.
         var buffer = inbox
         inbox = []
         let used: Int
@@ -299,6 +303,7 @@ final class Relay {
         guard !isOver else { return }
         inbox = buffer
         window.consume(used)
+        // Let the home send more only if no deliveries are left waiting for the client.
         if !deliver() { grant() }
     }
 
@@ -344,8 +349,8 @@ final class Relay {
         while let next = deliveries.first {
             guard let client = next.channel.client.flatMap(node.channel), client.phase == .open,
                 !client.connection.isCloseAsked, !next.consumer.isCancelled,
-                // A message that counts as acknowledged is delivered even if its queue has moved or is deleted, because
-                // no other node has it any more.
+                // With automatic acks, deliver even if the queue has moved or is deleted: the home has already dropped
+                // the message, so this is the only copy.
                 next.consumer.isAutomaticAck || isQueueStillAtHome(of: next.consumer)
             else {
                 deliveries.removeFirst()
@@ -373,11 +378,12 @@ final class Relay {
         !isHomeGone && !consumer.queue.isDeleted && consumer.queue.relayed?.home == home
     }
 
-    /// The client's connection has room again, or nothing waits for it any more.
+    /// Continues delivering. Called when the client's connection has room again, or the waiting deliveries were
+    /// dropped.
     func resume() {
         guard !deliver() else { return }
-        // Grant more window even if there were no deliveries: they may have been dropped with their channel, and the
-        // home is waiting.
+        // Grant more window even if nothing was delivered: the deliveries may have been dropped with their channel, and
+        // the home is still waiting for the grant.
         guard isHeldUp else { return grant() }
         // Handle the held-up frames later. They end consumers, and the caller may be iterating over the consumers.
         node.later(
@@ -397,8 +403,8 @@ final class Relay {
 
     // MARK: Ends
 
-    /// The client's connection has ended. The home first carries out what was sent before, as for a client that asks to
-    /// close.
+    /// Closes the relay because the client's connection has ended. The home first carries out everything that was sent
+    /// before, as in any orderly close.
     func close() {
         guard !isClosing, !isOver else { return }
         isClosing = true
@@ -415,13 +421,13 @@ final class Relay {
         noteSending()
     }
 
-    /// The home or the link to it is gone. Whether it has carried out the open requests is unknown, and it requeues
-    /// what it had delivered.
+    /// Ends the relay because the home or the link to it is gone. Whether the home carried out the unanswered requests
+    /// is unknown. The home requeues all unacknowledged deliveries.
     func lost() {
         guard !isHomeGone else { return }
         isHomeGone = true
-        // Consumers with automatic acks first get what has arrived, even after a frame that was held up, because the
-        // home has counted it as acknowledged.
+        // First pass all received deliveries to the consumers with automatic acks, including those behind a held-up
+        // frame, because the home already counts them as acknowledged.
         deliver()
         if isHeldUp { receiveDeferred([]) }
         isOver = true
@@ -449,7 +455,8 @@ final class Relay {
             }
             if let question { question.relayed.isDown(for: question) }
         }
-        // Publishes without a confirm are counted as dropped. Transactions are sent again.
+        // Count the unsent publishes that got no nack as dropped. An outbox loses nothing, because it sends its
+        // transactions again.
         if transactions == nil { node.statistics.messages.dropUnroutable &+= UInt64(max(0, unsent)) }
         if isHoldingReader { resumeReading() }
     }

@@ -1,15 +1,15 @@
 internal import DequeModule
 internal import WarrenAMQP
 
-/// One channel of a relay. On the home it stands for a channel of a client here.
+/// One channel of a relay. It represents a local client's channel on the home node.
 final class RelayChannel {
     /// A request that the home has not answered yet.
     struct Question {
-        /// Keeps the queue alive, because `relayed` does not.
+        /// Retains the queue, because `relayed` has only an unowned reference to it.
         let queue: Queue
         let relayed: RelayedQueue
         let origin: Origin
-        /// The request, if the next leader can carry it out too.
+        /// The request, if it can be retried at the queue's next leader.
         var request: NodeRequest?
         /// The consumer that the request starts, if it starts one.
         var consumer: Consumer?
@@ -30,18 +30,20 @@ final class RelayChannel {
         var assembly: PublishAssembly
     }
 
-    /// The number on the relay: that of the client's channel, if it is free.
+    /// The channel number on the relay. It is the same as that of the client's channel, unless that number was taken.
     let number: UInt16
     /// The client's channel; nil if the node itself uses the channel.
     let client: ChannelReference?
-    /// Deliveries of the client up to this tag did not come through this channel, so it ignores their settlements.
+    /// The client's last delivery tag when this channel was opened. Deliveries up to that tag did not come through this
+    /// channel, so their settlements are ignored here.
     let lastEarlierTag: UInt64
 
     var isConfirming = false
     var isTransactional = false
     var prefetch = 0
     var channelPrefetch = 0
-    /// The client's publish numbers from `firstUnconfirmed` on; 0 for a publish that is confirmed.
+    /// Maps this channel's publish numbers to the client's. The first element is for publish `firstUnconfirmed`. An
+    /// element is 0 once its publish is confirmed.
     private var unconfirmed = Deque<UInt64>()
     private var firstUnconfirmed: UInt64 = 1
     /// The watched queues that unconfirmed publishes went to, by the client's publish numbers.
@@ -50,7 +52,8 @@ final class RelayChannel {
     var consumers = NameTable<Consumer>()
     /// Consumers that move to this home and that it has not accepted yet.
     var attaching = NameTable<Consumer>()
-    /// Consumers that have moved to another home. Until this one confirms their end, it may still send deliveries.
+    /// Consumers that have moved to another home. This home may still send them deliveries until it confirms their
+    /// cancellation.
     var leaving = NameTable<Consumer>()
     var question: Question?
     /// Whether the open transaction on the home contains anything.
@@ -58,11 +61,12 @@ final class RelayChannel {
     /// Commits that the home has not answered yet, oldest first; nil if no client waits for the result.
     var commits = Deque<(any CommitWaiter)?>()
     var content: Content?
-    /// The outbox whose transactions the channel carries, if it carries the node's own.
+    /// Set if the channel carries this node's own transactions: the outbox that sends them.
     weak var transactions: TransactionOutbox?
-    /// The client's channel has ended, but its commit still has settlements to send.
+    /// Whether this channel stays open after the client's channel has ended, because a commit still has settlements to
+    /// send.
     var isKept = false
-    /// Closed here; the home has not confirmed it yet.
+    /// Whether `channel.close` has been sent and the home has not confirmed it yet.
     var isClosing = false
 
     init(number: UInt16, client: ChannelReference?, lastEarlierTag: UInt64) {

@@ -47,8 +47,8 @@ final class RelayEnd: Transport {
             guard let count = frame.payload.firstNumber, window.granted(Int(clamping: count)) else {
                 throw .malformed
             }
-            // An empty window means that the client is gone. Deliveries that it has settled must not be requeued, and
-            // its settlements are read in order, after the publishes before them.
+            // A grant of 0 means that the client is gone. Do not act on that while an ack or reject may still be unread
+            // behind earlier publishes, because a delivery that the client has settled must not be requeued.
             if count == 0 { connection.isClientGone = connection.heldBackBytes == 0 && !hasUnreadSettlement }
             noteSending()
         case .relayClosed:
@@ -77,7 +77,7 @@ final class RelayEnd: Transport {
         }
     }
 
-    /// Whether `inbox` has a settlement of a delivery.
+    /// Whether `inbox` contains a `basic.ack` or `basic.reject`.
     private var hasUnreadSettlement: Bool {
         inbox.withUnsafeBytes { bytes in
             var rest = bytes

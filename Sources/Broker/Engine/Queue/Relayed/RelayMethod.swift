@@ -49,7 +49,8 @@ struct RelayMark: MethodPayload {
     static let id = MethodID(classID: 60, methodID: 0xFF02)
 
     let transaction: UInt64
-    /// Whether a home may have received the transaction before, delivered its messages, and lost it in a crash.
+    /// Whether this may not be the first attempt. The home may have delivered the transaction's messages and then lost
+    /// the transaction in a crash.
     let isRepeated: Bool
 
     init(transaction: UInt64, isRepeated: Bool) {
@@ -85,7 +86,7 @@ struct RelayMoved: MethodPayload {
     func encodeArguments(into writer: inout WireWriter) { writer.writeShortString(consumerTag) }
 }
 
-/// The client that a relay is opened for, as short strings.
+/// Describes the client that a relay is opened for. The fields are encoded as AMQP short strings.
 struct RelayClient {
     var virtualHost: String
     var user: String

@@ -2,8 +2,8 @@ internal import DequeModule
 internal import WarrenAMQP
 internal import WarrenJournal
 
-/// The frames and messages that one end of a relay has to send, in order, until the other end has room. A message is
-/// turned into frames only when it is sent.
+/// The frames and messages that one end of a relay has yet to send. They wait here in order until the other end has
+/// room. A message is turned into frames only when it is sent.
 struct RelayOutbox: ~Copyable {
     private struct Content {
         let record: RecordPosition
@@ -29,7 +29,7 @@ struct RelayOutbox: ~Copyable {
     private var contentBytes = 0
     private var idBytes = 0
     private var frameBytes = 0
-    /// A chunk of a body is being read back.
+    /// Whether a chunk of a large body is being read back from disk.
     private var isFetching = false
 
     /// The estimated bytes that a message takes besides its body.
@@ -44,7 +44,7 @@ struct RelayOutbox: ~Copyable {
     mutating func append(_ frames: some Collection<UInt8>) {
         frameBytes += frames.count
         guard case .frames(var last)? = items.last else { return items.append(.frames(Array(frames))) }
-        // Takes the buffer out of the array first: appending would copy it if the array held it too.
+        // Take the buffer out of `items` first, so that appending to it does not trigger copy-on-write.
         items[items.count - 1] = .frames([])
         last += frames
         items[items.count - 1] = .frames(last)
@@ -67,8 +67,8 @@ struct RelayOutbox: ~Copyable {
         items.append(.content(content))
     }
 
-    /// Removes and returns up to `limit` bytes. If a part of a body must be read back first, `ready` is called when it
-    /// is there.
+    /// Removes and returns up to `limit` bytes. If a chunk of a body must first be read from disk, `ready` is called
+    /// when that read completes.
     mutating func dequeue(_ limit: Int, in node: Node, ready: @escaping () -> Void) -> [UInt8] {
         while staged.count - stagedUsed < limit, !isFetching, stage(in: node, ready: ready) {}
         let count = min(limit, staged.count - stagedUsed)
@@ -81,7 +81,8 @@ struct RelayOutbox: ~Copyable {
         return taken
     }
 
-    /// Turns the next item, or a part of it, into bytes; false when there is none.
+    /// Moves the next item, or a part of it, to `staged`. Returns false if there is no item, or if it must be read from
+    /// disk first.
     private mutating func stage(in node: Node, ready: @escaping () -> Void) -> Bool {
         guard let item = items.first else { return false }
         switch item {
@@ -105,7 +106,7 @@ struct RelayOutbox: ~Copyable {
         return true
     }
 
-    /// Stages the next frames of a content; returns whether they were the last.
+    /// Stages the next frames of a message; returns whether the message is now complete.
     private mutating func stage(_ content: inout Content, in node: Node, ready: @escaping () -> Void) -> Bool {
         let bytes = UnsafeRawPointer(node.store.memory.bytes(of: content.record))
         let shape = MessageRecord.shape(of: bytes)
@@ -152,11 +153,11 @@ struct RelayOutbox: ~Copyable {
 
     /// Drops everything; returns how many messages were not sent completely.
     mutating func discard(in node: Node) -> Int {
-        var contents = 0
+        var messageCount = 0
         while let item = items.popFirst() {
             if case .content(let content) = item {
                 node.store.release(content.record)
-                contents += 1
+                messageCount += 1
             }
         }
         staged = []
@@ -164,6 +165,6 @@ struct RelayOutbox: ~Copyable {
         contentBytes = 0
         idBytes = 0
         frameBytes = 0
-        return contents
+        return messageCount
     }
 }

@@ -8,7 +8,7 @@ struct RelayWindow {
     private(set) var sendable = Limits.relayWindowBytes
     /// Bytes that the other end may still send.
     private var receivable = Limits.relayWindowBytes
-    /// Bytes consumed that have not been granted again.
+    /// Received bytes that have been handled, but not yet granted to the other end again.
     private var consumed = 0
 
     /// Bytes sent that the other end has not consumed yet.
@@ -16,7 +16,7 @@ struct RelayWindow {
 
     mutating func sent(_ count: Int) { sendable -= count }
 
-    /// Takes back bytes that the other end has granted again; false if they are more than were sent.
+    /// Adds a grant from the other end to `sendable`. Returns false if the grant exceeds the bytes in flight.
     mutating func granted(_ count: Int) -> Bool {
         guard count <= Limits.relayWindowBytes - sendable else { return false }
         sendable += count
@@ -32,8 +32,8 @@ struct RelayWindow {
 
     mutating func consume(_ count: Int) { consumed += count }
 
-    /// The bytes to grant now; nil while they are too few to be worth a frame. The sender can still finish any frame
-    /// that has begun, because the bytes held back here are only a small part of the window.
+    /// The bytes to grant now; nil while they are too few to be worth a frame. Withholding a small grant cannot stall
+    /// the sender in the middle of a frame, because at most a quarter of the window is withheld.
     mutating func grant() -> Int? {
         guard consumed >= Self.minGrantBytes else { return nil }
         defer { consumed = 0 }

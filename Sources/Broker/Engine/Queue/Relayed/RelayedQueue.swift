@@ -12,7 +12,7 @@ final class RelayedQueue {
     let home: UInt32
     /// This node's copy of the messages, if it mirrors the queue or once did.
     var copy: ClassicQueue?
-    /// Ready messages, as last reported.
+    /// The number of ready messages, as last reported by the home.
     private(set) var readyCount = 0
     /// The channel of the message that the node itself has just published, until `answerWhenPublished` takes it.
     private var publishing: RelayChannel?
@@ -66,7 +66,7 @@ final class RelayedQueue {
         }
         let inner = relay.channel(for: channel)
         for queue in queues { relay.needs(queue) }
-        // A channel in confirm mode stays in it, so that each of its publishes has a number.
+        // Confirm mode cannot be turned off, so every publish that the home will confirm has a number to record here.
         if let number {
             inner.published(number)
             if let recorder = node.recorder, recorder.isWatching {
@@ -81,7 +81,8 @@ final class RelayedQueue {
         relay.noteUse(of: inner)
     }
 
-    /// Publishes a message of the node itself. It gets a channel of its own, so that the one confirm is its answer.
+    /// Publishes a message that comes from the node itself. It gets a channel of its own, so that any confirm on that
+    /// channel is for this message.
     private func publish(_ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue], kind: PublishKind) {
         // A home that does not confirm must not exhaust the channel numbers.
         guard let relay = relays?.relay(ofControlIn: queue.virtualHost.name, to: home),
@@ -118,7 +119,7 @@ final class RelayedQueue {
     }
 
     /// Answers a request of the control plane when the home has confirmed or refused the message that the node has just
-    /// published. No other home is asked, because it may lack the message.
+    /// published. The request is never retried at a new leader, which may lack the message.
     func answerWhenPublished(_ request: UInt64) {
         guard let inner = publishing.take() else {
             let failure = NodeAnswer.failed(downException)
@@ -133,9 +134,10 @@ final class RelayedQueue {
 
     // MARK: Consumers
 
-    /// A client cancels its consumer. Returns whether its answer must wait for deliveries that are on their way.
+    /// Forwards a client's `basic.cancel` to the home. Returns whether the reply must wait for deliveries that are in
+    /// flight.
     func cancel(_ consumer: Consumer) -> Bool {
-        // The home may still have to accept a consumer that moves there.
+        // The consumer may be in `attaching`, if it is moving to this home and has not been accepted yet.
         guard let (relay, inner) = known(consumer.channel),
             inner.consumers[consumer.tag] === consumer || inner.attaching[consumer.tag] === consumer
         else { return false }
@@ -147,7 +149,8 @@ final class RelayedQueue {
 
     func stopped(_ consumer: Consumer) {
         guard let (relay, inner) = known(consumer.channel), inner.consumers[consumer.tag] === consumer else { return }
-        // The consumer stays known until the home has confirmed: deliveries that come before are requeued.
+        // Keep the consumer in `inner.consumers` until the home confirms, so that deliveries still in flight can be
+        // requeued.
         relay.send(BasicCancel(consumerTag: consumer.tag), on: inner)
     }
 
@@ -224,8 +227,8 @@ final class RelayedQueue {
         return nil
     }
 
-    /// Whether a mirror can lead the queue in place of its home. Requests wait for that if the home went down only
-    /// recently (RabbitMQ, `rabbit_amqqueue:with`: it asks again until a mirror has taken over).
+    /// Whether a request should wait for a failover: the home went down only recently, and a mirror can take over.
+    /// RabbitMQ also retries until a mirror has taken over (`rabbit_amqqueue:with`).
     private var hasSuccessor: Bool {
         guard let mirrors = node.cluster?.mirrors, let mirroring = queue.mirroring else { return false }
         let now = node.now.nanoseconds
@@ -235,9 +238,10 @@ final class RelayedQueue {
 
     /// Retries a request at the current leader, once this node has applied the metadata up to an index.
     func askAgain(_ request: NodeRequest, from origin: Origin, after index: UInt64 = 0) {
-        // The home has deleted the queue. Another queue may have the name by now.
+        // The queue is already deleted. Do not retry the deletion, because a new queue may have the same name by now.
         if queue.isDeleted, case .deleteQueue = request { return node.answer(origin, .removed(messages: 0)) }
-        // Nothing would resume a request that waits at a deleted queue, or at one that this node leads by now.
+        // If the queue is deleted or is local by now, submit the request at once, because nothing would resume it if it
+        // were postponed.
         guard !queue.isDeleted, !queue.isLocal else {
             return node.submit(request, from: origin, in: queue.virtualHost)
         }
@@ -245,7 +249,7 @@ final class RelayedQueue {
         relays?.attachLater(to: queue, after: index)
     }
 
-    /// The home went down before it answered.
+    /// Retries or answers a request whose home went down before replying.
     func isDown(for question: RelayChannel.Question) {
         let hasMoved = queue.isDeleted || queue.relayed !== self
         if let request = question.request, hasMoved || hasSuccessor {

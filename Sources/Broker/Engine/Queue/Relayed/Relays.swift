@@ -1,7 +1,7 @@
 internal import WarrenAMQP
 
-/// The relays of a node: its own, through which its clients use queues on other nodes, and the ends of other nodes'
-/// relays, through which their clients use queues here.
+/// The relays of a node. Local clients use queues on other nodes through the relays in `own`. Clients of other nodes
+/// use local queues through the relays in `ends`.
 ///
 /// The upper 16 bits of a relay's number name the node that opened it. No number is used twice while that node runs, so
 /// late frames of a closed relay are recognised and ignored.
@@ -12,7 +12,8 @@ final class Relays {
     private(set) var own: [UInt64: Relay] = [:]
     private(set) var ends: [UInt64: RelayEnd] = [:]
     private var lastNumber: UInt64
-    /// Stands for the exchanges of messages from other nodes, which have routed and counted them already.
+    /// A placeholder exchange for messages from other nodes. The sending node has already routed them and counted them
+    /// for the real exchange.
     let exchange = Exchange(name: "", settings: ExchangeDefinition(kind: .direct))
     /// The relays with something to send at the end of the tick.
     private var sending: [UInt64] = []
@@ -68,7 +69,8 @@ final class Relays {
         return relay
     }
 
-    /// Whether the node itself must wait before it publishes more, because too much is on its way.
+    /// Whether the control plane must wait before it publishes more, because one of its relays has too many bytes
+    /// waiting.
     var isControlBackedUp: Bool {
         // order-free: whether there is any
         forControl.values.contains { own[$0]?.isBackedUp ?? false }
@@ -144,16 +146,16 @@ final class Relays {
 
     // MARK: Consumers
 
-    /// The leader of a mirrored queue has lost consumers or requests of this node's clients, or has refused them: a
-    /// node that is up again serves no client before its metadata has caught up. They are sent to the leader again
-    /// after a pause. If the leader has changed, `index` is the metadata index that names the new one.
+    /// Schedules the local consumers and postponed requests of a mirrored queue to be sent to its leader again after a
+    /// pause. This is needed if the leader lost them, or refused them because its metadata is still catching up after a
+    /// restart. If the leader has changed, `index` is the metadata index that names the new leader.
     func attachLater(to queue: Queue, after index: UInt64 = 0) {
         unattended[queue.id] = max(index, unattended[queue.id] ?? 0)
         attachAt = attachAt ?? node.now.nanoseconds + Limits.mirrorReviewNanoseconds
     }
 
-    /// Sends those consumers and requests to the leader if it is time. Consumers whose leader is down stay: `Mirrors`
-    /// attaches them when it is up again, or when there is another one.
+    /// Carries out the retries that `attachLater` scheduled, if they are due. Consumers whose leader is down stay
+    /// subscribed: `Mirrors` attaches them when that leader is back or has been replaced.
     func attachConsumers() {
         guard let due = attachAt, due <= node.now.nanoseconds else { return }
         attachAt = nil
@@ -178,8 +180,8 @@ final class Relays {
     func peerDown(_ peer: UInt32) {
         for relay in own.values.sorted(by: { $0.number < $1.number }) where relay.home == peer {
             relay.lost()
-            // The link may deliver the opening of a relay late, when both nodes are up again. Closing the relay makes
-            // sure that its end does not wait for a client that is gone.
+            // A delayed `relayOpen` frame may still reach the peer once both nodes are up again. Follow it with
+            // `relayClosed`, so that the peer does not keep a `RelayEnd` for a relay that is gone.
             member.write(.relayClosed, relay.number, to: peer) { _ in }
         }
         for end in ends.values.sorted(by: { $0.number < $1.number }) where end.peer == peer { end.lost() }

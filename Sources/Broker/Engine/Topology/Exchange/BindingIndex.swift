@@ -58,7 +58,8 @@ extension [UInt64] {
 }
 
 extension Array {
-    /// The first place whose element and all later ones satisfy the condition, by binary search.
+    /// The index of the first element that satisfies the condition, or `count` if none does. This is a binary search,
+    /// so all later elements must satisfy the condition too.
     func firstPlace(where isBehind: (Element) -> Bool) -> Int {
         var low = 0
         var high = count

@@ -75,7 +75,7 @@ extension FieldValue {
         }
     }
 
-    /// Numbers of all types, exact where they are whole.
+    /// The value in a form that can be compared across numeric types; nil if it is not a number.
     private var comparable: ComparableNumber? {
         switch self {
         case .float(let value): ComparableNumber(Double(value))

@@ -8,13 +8,13 @@ final class TopicTrie {
         let id: Int
         /// Whether the branch stands for `#`, which matches any number of words.
         let takesAll: Bool
-        /// The branches for `*` and for `#`, and those for other words by their numbers.
+        /// The child branches: `anyWord` for `*`, `anyWords` for `#`, and `children` for literal words, by word number.
         @exclusivity(unchecked) var anyWord: Branch?
         @exclusivity(unchecked) var anyWords: Branch?
         @exclusivity(unchecked) var children: [Int: Branch] = [:]
         /// Bindings whose pattern ends here, ascending.
         @exclusivity(unchecked) var numbers: [UInt64] = []
-        /// The last search for a state that has reached it, so that each search takes it once.
+        /// The value of `searches` when `state(of:)` last visited this branch, so that one search never adds it twice.
         @exclusivity(unchecked) var lastSearch = 0
 
         init(id: Int, takesAll: Bool = false) {
@@ -47,7 +47,7 @@ final class TopicTrie {
         let branches: [Branch]
         /// The bindings that match a key which ends here, ascending.
         let numbers: [UInt64]
-        /// By the word's number; 0 stands for every word that no pattern has.
+        /// The cached next states, by word number. The number 0 stands for any word that is in no pattern.
         @exclusivity(unchecked) var next: [Int: State] = [:]
 
         init(_ branches: [Branch]) {
@@ -69,7 +69,7 @@ final class TopicTrie {
     /// The literal words of all patterns. Each has a number, starting at 1, and a count of its uses.
     private var words: [ArraySlice<UInt8>: (number: Int, count: Int)] = [:]
     private var lastWord = 0
-    /// By the ids of their branches, ascending.
+    /// The cached states, keyed by the sorted ids of their branches.
     private var states: [[Int]: State] = [:]
     private var start: State?
     private var remembered = 0
@@ -81,15 +81,15 @@ final class TopicTrie {
         forgetStates()
         var branch = root
         for word in Self.words(pattern) {
-            let known = self.number(of: word) ?? lastWord + 1
-            if known > 0 { words[word, default: (known, 0)].count += 1 }
-            lastWord = max(lastWord, known)
-            if let next = branch[known] {
+            let wordNumber = self.number(of: word) ?? lastWord + 1
+            if wordNumber > 0 { words[word, default: (wordNumber, 0)].count += 1 }
+            lastWord = max(lastWord, wordNumber)
+            if let next = branch[wordNumber] {
                 branch = next
             } else {
                 lastID += 1
-                let next = Branch(id: lastID, takesAll: known == Self.hash)
-                branch[known] = next
+                let next = Branch(id: lastID, takesAll: wordNumber == Self.hash)
+                branch[wordNumber] = next
                 branch = next
             }
         }
@@ -140,7 +140,8 @@ final class TopicTrie {
     }
 
     private func forgetStates() {
-        // `start` may be nil although there are states: a match that empties the cache continues and adds new ones.
+        // Test `states`, not `start`. If the cache is emptied during a match, that match goes on adding states while
+        // `start` is nil.
         guard !states.isEmpty else { return }
         // Break the reference cycles between states.
         for state in states.values { state.next = [:] }  // order-free: each by itself
@@ -149,7 +150,7 @@ final class TopicTrie {
         remembered = 0
     }
 
-    /// The state for these branches and for those reached because a `#` matches no word.
+    /// The state for these branches plus the `#` branches directly below them, because `#` also matches zero words.
     private func state(of branches: [Branch]) -> State {
         var reached: [Branch] = []
         reached.reserveCapacity(2 * branches.count)
@@ -175,7 +176,8 @@ final class TopicTrie {
         return state
     }
 
-    /// The branches that one more word leads to. A `#` matches the word and stays reached.
+    /// The branches that one more word leads to. A `#` branch stays in the result, because it can match any number of
+    /// words.
     private static func branches(after word: Int, from branches: [Branch]) -> [Branch] {
         var reached: [Branch] = []
         reached.reserveCapacity(2 * branches.count)

@@ -45,9 +45,9 @@ extension Form {
         new.user = text(.user)
         new.tunnelCommand = text(.tunnel)
         // The path is made absolute, because config.yaml resolves relative paths against its own directory.
-        let isKept = text(.authorityFile).isEmpty || text(.authorityFile).hasPrefix("~/")
+        let needsNoResolving = text(.authorityFile).isEmpty || text(.authorityFile).hasPrefix("~/")
         new.authorities =
-            isKept ? text(.authorityFile) : URL(filePath: text(.authorityFile)).path(percentEncoded: false)
+            needsNoResolving ? text(.authorityFile) : URL(filePath: text(.authorityFile)).path(percentEncoded: false)
         new.isReadOnly = fields[.readOnly].isOn
         new.isInsecure = fields[.plainHTTP].isOn
         do throws(FileError) {
@@ -78,7 +78,7 @@ extension Form {
 private struct SaveContext: PanelRequest {
     let context: NewContext
     let label: ContextLabel
-    /// For the form, which comes back if the file cannot be written.
+    /// The filled-in fields, kept so that the form can be shown again if the file cannot be written.
     let fields: [Form.Field]
 
     static func == (left: Self, right: Self) -> Bool { left.context == right.context }

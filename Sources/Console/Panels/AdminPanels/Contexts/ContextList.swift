@@ -11,7 +11,7 @@ package struct ContextList: Sendable {
     private static let chartSpan = Duration.seconds(120)
 
     package private(set) var lines: [ContextLine]
-    /// Since when the contexts are polled; nil while they are not.
+    /// When polling of the contexts started; nil while they are not being polled.
     package var polledSince: Duration?
 
     init(_ broker: BrokerSettings) {
@@ -85,7 +85,7 @@ package struct ContextLine: Sendable {
     }
 
     package let label: ContextLabel
-    /// Whether it is the context that the console is on.
+    /// Whether this is the current context, whose broker the other panels show.
     package let isShown: Bool
     /// The last figures, and when they arrived.
     package var glance: BrokerSummary?
@@ -131,7 +131,7 @@ package struct ContextLine: Sendable {
 }
 
 extension PanelContext {
-    /// Whether a line has missed two refreshes.
+    /// Whether a context's figures are out of date: its last request failed, or it has missed two refreshes.
     package func isOld(_ line: ContextLine) -> Bool {
         line.error != nil || now - (line.sampledAt ?? now) > ContextLine.maxAge
     }

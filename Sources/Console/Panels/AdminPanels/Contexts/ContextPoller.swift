@@ -4,7 +4,7 @@ package import WarrenMonitor
 package import WarrenPanelKit
 
 extension PanelEffect {
-    /// The figures of a context, or why there are none.
+    /// The effect that stores the result of polling a context, and refreshes the list of contexts.
     package static func glance(of context: String, _ result: Result<BrokerSummary, EndpointError>) -> PanelEffect {
         ContextsPanel.update { own, state in
             own.contextList = state.contextList
@@ -21,7 +21,7 @@ struct PollContexts: PanelRequest {
     func send(_ context: BrokerServices) { context.worker(ContextPoller.self).poll(names) }
 }
 
-/// Each context has a task of its own, so a slow one delays no other.
+/// Polls the brokers of the contexts. Each context has its own task, so a slow broker does not delay the others.
 private final class ContextPoller: Worker {
     private let services: BrokerServices
     private let tasks = Mutex<[String: Task<Void, Never>]>([:])

@@ -47,7 +47,7 @@ package struct ContextsPanel: ListPanel, BackgroundPanel {
         return detail
     }
 
-    /// The brokers side by side on one scale, the selected one first.
+    /// Charts that compare the brokers on one scale, with the selected broker first.
     package static func relatedObjects(_ ref: ObjectRef, _ state: any PanelContext) -> RelatedObjects {
         let answered = state.contextList.lines.filter { !$0.points.isEmpty }
         let lines =
@@ -73,6 +73,7 @@ package struct ContextsPanel: ListPanel, BackgroundPanel {
     /// Polls the contexts only while the panel is on the screen and refreshing is not paused.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
         let names = state.panel == .contexts && !state.liveMonitor.isPaused ? state.broker.contexts.map(\.name) : []
+        // Act only when polling has to start or stop.
         guard names.isEmpty != (contextList?.polledSince == nil) else { return [] }
         contextList = state.contextList
         contextList?.polledSince = names.isEmpty ? nil : state.now

@@ -48,7 +48,7 @@ extension Precondition {
 }
 
 extension DefinitionsPanel {
-    /// Lists the differences that a comparison or an import has ended with.
+    /// The effects that show the result of a comparison in the panel's list.
     fileprivate static func list(_ found: DefinitionsComparison, at now: Duration) -> [PanelEffect] {
         [change { $0.comparison = Sample(value: found, sampledAt: now) }, .reset(.definitions)]
     }
@@ -75,7 +75,8 @@ extension Mutation {
             })
     }
 
-    /// Compares the broker with what `read` finds. `name` must hold no password.
+    /// Compares the broker's definitions with those that `read` returns. `name` identifies that source to the user, so
+    /// it must not contain a password.
     static func compare(
         with name: String, vhost: String?, takesPasswords: Bool, stripsMirroring: Bool = false,
         read: @escaping @Sendable (BrokerServices) async throws(EndpointError) -> DefinitionsSource
@@ -101,7 +102,8 @@ extension Mutation {
             })
     }
 
-    /// Sends the differences on the screen, unless the broker has changed since. Then it compares again.
+    /// Imports the differences on the screen, but fails if the broker has changed since they were found. After the
+    /// import it compares again, to show what still differs.
     static func importDefinitions(_ shown: DefinitionsComparison, isFiltered: Bool) -> Mutation {
         let request = shown.request
         let sent = shown.differences.filter(\.isSent)
@@ -121,7 +123,8 @@ extension Mutation {
                     throw .notBegun("the import", reason: "the broker has changed since the comparison; compare again")
                 }
                 try await fresh.send(to: context.endpoint)
-                // The broker may refuse the login that has just changed, which does not mean that the import failed.
+                // If the import has changed the console's own login, do not compare again. The broker may reject that
+                // request, which would make a successful import look like a failure.
                 return fresh.loginWarning == nil
                     ? .compared(try await request.afterImport.compare(with: context.endpoint)) : .accepted
             },

@@ -26,12 +26,12 @@ package struct DefinitionsPanel: ListPanel {
             }
         })
 
-    /// The last comparison. The user imports what was compared, so it is never polled.
+    /// The last comparison. It is never refreshed by polling, so that the user imports exactly what was shown.
     package var comparison = Sample<DefinitionsComparison>()
 
     package init() {}
 
-    /// A comparison is not refreshed by itself.
+    /// Reports a comparison as frozen, because it is never refreshed automatically.
     package static func freshness(_ state: any PanelContext) -> Freshness {
         guard state[Self.self].comparison.value != nil else { return Freshness(state.monitor.overview) }
         var freshness = Freshness(state[Self.self].comparison)

@@ -42,14 +42,14 @@ extension FederationLink {
 }
 
 extension [FederationLink] {
-    /// Each link once. If several nodes report it, the one that runs counts.
+    /// The links without duplicates. If several nodes report the same link, a report in the running state is preferred.
     fileprivate var distinct: [FederationLink] {
         Dictionary(map { ($0.ref.id, $0) }) { $0.status == "running" ? $0 : $1 }.sorted { $0.key < $1.key }.map(\.value)
     }
 }
 
 extension Precondition {
-    /// LavinMQ shows its links to every user.
+    /// Requires the `monitoring` tag on RabbitMQ. LavinMQ shows its federation links to every user.
     fileprivate static let seesLinks = Precondition.endpoint { endpoint, state in
         endpoint.product == .rabbitMQ ? Precondition.tag(.monitoring).refusal(state) : nil
     }

@@ -3,9 +3,9 @@ import WarrenChanges
 import WarrenManagementModel
 import WarrenPanelKit
 
-/// A runtime parameter or a global one. The console keeps it only without its passwords.
+/// A runtime parameter or a global parameter. The copies that the console keeps have their passwords hidden.
 struct ListedParameter: Hashable, Sendable, Encodable {
-    /// The component of a global parameter on the screen and in the form.
+    /// The component name that the list and the form use for global parameters, which have no component.
     static let global = "global"
 
     /// Nil for a global parameter.
@@ -16,7 +16,7 @@ struct ListedParameter: Hashable, Sendable, Encodable {
 
     var id: ObjectID { ObjectID(vhost: vhost ?? "", name: name) }
 
-    /// A shovel and an upstream may have the same name.
+    /// The reference includes the component, because a shovel and an upstream may have the same name.
     package var ref: ObjectRef { ObjectRef(.parameters, id, noun: "\(component) parameter") }
 
     /// The same parameter with its passwords hidden, for display.
@@ -44,9 +44,10 @@ struct ListedParameter: Hashable, Sendable, Encodable {
 
 extension JSONValue {
 
-    /// Puts back into this edited value the passwords that were hidden when it was `shown`. A part that was not edited
-    /// gets its `stored` value back. Returns nil if an edited part still has a hidden password, because a password must
-    /// not be sent to another address.
+    /// Restores the hidden passwords in a value that the user has edited. `shown` is the value before editing, with its
+    /// passwords hidden, and `stored` is the broker's value. Each unedited part is replaced by its stored value.
+    /// Returns nil if an edited part still contains a hidden password, because a stored password must not be sent to a
+    /// different address.
     func restoringPasswords(shown: JSONValue?, stored: JSONValue?) -> JSONValue? {
         if self == shown { return stored }
         switch (self, shown, stored) {
@@ -69,7 +70,7 @@ extension JSONValue {
         switch self {
         case .string(.hiddenPassword): return .string(password)
         case .string(let text):
-            // RFC 3986 §2.3: all other bytes are escaped in a URI.
+            // Percent-encode the password for use in a URI, except for the unreserved characters (RFC 3986 §2.3).
             let escaped = password.utf8.map { byte in
                 let character = Character(Unicode.Scalar(byte))
                 let isAlphanumeric = character.isLetter || character.isNumber

@@ -9,7 +9,8 @@ struct NameRule {
     var allowsAll: Bool { [".*", "^.*", ".*$", "^.*$", "^"].contains(expression) }
     var allowsNone: Bool { expression.isEmpty || expression == "^$" }
 
-    /// "all names", "names that begin with "app."", or for an expression that is not that simple, the expression.
+    /// Describes what the rule allows, such as `all names` or `names that begin with "app."`. An expression that is too
+    /// complex to describe is shown as it is.
     func words(_ things: String = "names") -> String {
         if allowsAll { return "all \(things)" }
         if allowsNone { return "no \(things)" }
@@ -18,7 +19,7 @@ struct NameRule {
         return "\(things) that " + parts.compactMap { $0 }.joined(separator: " or ")
     }
 
-    /// Nil unless the alternative is a literal text with or without anchors.
+    /// Describes one `|` alternative of an expression; nil unless it is literal text, with or without anchors.
     private static func words(_ alternative: Substring) -> String? {
         var rest = alternative
         let isAtStart = rest.hasPrefix("^")
@@ -37,6 +38,7 @@ struct NameRule {
         return "\(verb) \"\(text)\""
     }
 
+    /// The text that an expression matches literally, with escapes removed; nil if it uses any regex operator.
     private static func literal(_ expression: Substring) -> String? {
         var text = ""
         var isEscaped = false
@@ -53,7 +55,7 @@ struct NameRule {
 }
 
 extension PermissionInfo {
-    /// What it allows, as the rest of a sentence about its user.
+    /// What the permission allows, worded to follow the user's name: "may declare …".
     var words: String {
         let rules = [configure, write, read].map(NameRule.init)
         if rules.allSatisfy(\.allowsAll) { return "may declare, write and read every queue and exchange" }

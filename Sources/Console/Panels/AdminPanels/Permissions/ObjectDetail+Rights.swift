@@ -5,7 +5,7 @@ import WarrenMonitor
 package import WarrenPanelKit
 import WarrenTerminal
 
-/// "What may this user do here": in words, and for each queue and exchange of the vhost.
+/// The detail of a user's permissions in a vhost: a summary in words, and the rights on each queue and exchange.
 extension ObjectDetail {
     /// The maximum number of queues, and of exchanges, that are listed. The others are counted.
     private static let maxListed = 500
@@ -44,7 +44,7 @@ extension ObjectDetail {
         for note in Self.notes(detail.rights) { lines += TextWidth.wrap(note, width).map { .row($0, .dim, nil) } }
     }
 
-    /// Adds the line of a permission, which opens its cell.
+    /// Adds a line for a permission, with a link to its cell in the Permissions panel.
     package mutating func add(_ permission: PermissionInfo, named name: String) {
         let link = Link(opens: .permission(user: permission.user, vhost: permission.vhost))
         lines.append(
@@ -53,7 +53,7 @@ extension ObjectDetail {
 
     private mutating func add(topics cell: PermissionCell) {
         for topic in cell.topics {
-            // RabbitMQ puts the names into the expression as they are.
+            // RabbitMQ substitutes the user and vhost names into the expression without escaping them.
             func words(_ expression: String) -> String {
                 NameRule(expression.replacing("{username}", with: topic.user).replacing("{vhost}", with: topic.vhost))
                     .words("keys")

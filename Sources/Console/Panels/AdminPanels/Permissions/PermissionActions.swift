@@ -73,8 +73,8 @@ extension Precondition {
 extension PanelContext {
     fileprivate var targetCell: PermissionCell? { panel == .permissions ? cell(list.target) : nil }
 
-    /// Asks the user to choose one of the topic permissions of a cell, unless there is only one choice. Nil stands for
-    /// a new one.
+    /// Asks the user to choose one of a cell's topic permissions, unless there is only one choice. `next` receives the
+    /// chosen permission, or nil if the user wants to add a new one.
     fileprivate func chooseTopic(
         of cell: PermissionCell, verb: String, orNew: Bool,
         then next: @escaping @Sendable (any PanelContext, TopicPermissionInfo?) -> [PanelEffect]
@@ -138,7 +138,7 @@ extension Mutation {
         }
     }
 
-    /// Clears a topic permission, which allows more than before.
+    /// Clears a topic permission. This widens the user's access, because all routing keys are then allowed.
     static func clearTopicPermission(_ known: TopicPermissionInfo) -> Mutation {
         let id = Setting.topicPermission(known).id
         let title = "topic permission of \(known.user) on \(known.exchange)"

@@ -16,13 +16,13 @@ enum PermissionMatrixView {
         let longestUser = list.rows.reduce(8) { max($0, TextWidth.of($1.ref.name)) }
         let nameWidth = min(longestUser, area.columns / 3)
         let vhosts = state.matrixVhosts
-        let room = max(1, area.columns - nameWidth - 3)
+        let cellsWidth = max(1, area.columns - nameWidth - 3)
         let longestVhost = vhosts.reduce(7) { max($0, TextWidth.of($1)) }
-        let width = min(room, max(min(longestVhost, 20) + 2, min(56, room / max(1, vhosts.count))))
+        let width = min(cellsWidth, max(min(longestVhost, 20) + 2, min(56, cellsWidth / max(1, vhosts.count))))
         let cursor = vhosts.firstIndex { $0.exact == state.selectedMatrixVhost.exact } ?? 0
-        // The columns turn a page at a time, so that they stay in place while the selection moves.
-        let first = cursor - cursor % (room / width)
-        let shown = vhosts.enumerated().dropFirst(first).prefix(room / width)
+        // Scroll the columns a whole page at a time, so that they stay in place while the selection moves.
+        let first = cursor - cursor % (cellsWidth / width)
+        let shown = vhosts.enumerated().dropFirst(first).prefix(cellsWidth / width)
         func column(_ place: Int) -> Int { area.column + nameWidth + 3 + (place - first) * width }
 
         canvas.put("USER", .header, column: area.column + 1, row: area.row)

@@ -62,7 +62,7 @@ extension ShovelInfo {
         case "flow", "blocked": "slowed down: \(destination.words) takes no more messages, or its broker has an alarm."
         case "paused": "paused by a user; it moves nothing until it is resumed."
         case nil: "defined, but no node reports it, so it moves nothing. The broker's log says why."
-        // RabbitMQ prints the reason as an Erlang term, a text with its quotes.
+        // RabbitMQ prints the reason as an Erlang term, so remove the quotes around its strings.
         case let state?: "\(state): \(reason?.replacing("\"", with: "") ?? "the broker gives no reason")."
         }
     }
@@ -79,7 +79,7 @@ extension ShovelInfo.End {
         queue.map { "queue \($0)" } ?? exchange.map { "exchange \($0.isEmpty ? "(default)" : $0)" } ?? address
     }
 
-    /// The same with its broker.
+    /// The queue or exchange together with its broker, such as "queue orders at mq.example".
     var words: String {
         let parts = [title, uri.map(brokerTitle)].compactMap { $0 }
         return parts.isEmpty ? "an unknown endpoint" : parts.joined(separator: " at ")

@@ -24,7 +24,7 @@ package struct ShovelsPanel: ListPanel {
 }
 
 extension PolledList<[ShovelInfo]> {
-    /// Static shovels belong to no vhost, so they are listed with all vhosts only.
+    /// The shovels. Static shovels belong to no vhost, so they are listed only when all vhosts are shown.
     package static let shovels = Self(
         "shovels", rowCount: \.count,
         fetch: { endpoint, vhost throws(EndpointError) in
@@ -33,7 +33,7 @@ extension PolledList<[ShovelInfo]> {
 }
 
 extension Inspecting {
-    /// The endpoint with its shovels and federation links.
+    /// This endpoint as one that manages shovels and federation links.
     ///
     /// - Throws: `EndpointError.refused` if the product has neither.
     func forwarding() async throws(EndpointError) -> any Forwarding {
@@ -65,7 +65,7 @@ extension Precondition {
 }
 
 extension ShovelInfo {
-    /// Every node runs its own copy of a static shovel, so its identity has the node.
+    /// Every node runs its own copy of a static shovel, so the reference of a static shovel includes the node's name.
     package var ref: ObjectRef {
         let name = vhost == nil ? "\(name) on \(node ?? Figures.notProvided)" : name
         return ObjectRef(.shovels, ObjectID(vhost: vhost ?? "", name: name))

@@ -44,7 +44,7 @@ extension PanelContext {
     fileprivate var targetUser: ListedUser? { list.target.flatMap { monitor.user(named: $0.id.name) } }
 }
 
-/// What a form changes of a user.
+/// The changes to a user that were entered in the form.
 struct UserChange: Hashable, Sendable {
     enum Password: Hashable, Sendable {
         case kept, removed, new(String)
@@ -81,7 +81,8 @@ struct UserChange: Hashable, Sendable {
         return sentences
     }
 
-    /// A broker removes the password of a user that is written without one, so the hash is read and written back.
+    /// Applies the change. To keep the password, this reads the stored hash and writes it back, because the broker
+    /// removes the password of a user that is saved without one.
     func send(to endpoint: any Configuring) async throws(EndpointError) {
         let stored = try await endpoint.settings([.user], vhost: nil, name: name).users.first
         if isNew, stored != nil { throw .notBegun("the change", reason: "user '\(name)' already exists") }
@@ -95,7 +96,8 @@ struct UserChange: Hashable, Sendable {
         case .new(let text): user.password = text
         case .removed: break
         }
-        // The user comes last: if it is the console's own, the broker may refuse every request afterwards.
+        // Write an existing user after its limits: if it is the console's own login, the broker may refuse every
+        // request afterwards. A new user must exist before its limits can be set.
         if !isNew { try await limits.send(to: endpoint, as: Setting.userLimit) }
         if isNew || password != .kept || tags != stored?.tags { try await endpoint.set([.user(user)]) }
         if isNew { try await limits.send(to: endpoint, as: Setting.userLimit) }
@@ -150,8 +152,8 @@ extension Mutation {
 }
 
 extension Form {
-    /// Adds a user, or changes a known one. A change of the console's own login is confirmed if it locks the console
-    /// out.
+    /// The form to add a user, or to edit the `known` one. It asks for confirmation if the change would lock this
+    /// console out.
     package static func user(_ known: ListedUser?, _ state: any PanelContext) -> Form {
         let fields = userFields(known, hasLimits: state.monitor.capabilities?.hasUserLimits != false)
         let taken = state.monitor[.users].value?.map(\.name) ?? []

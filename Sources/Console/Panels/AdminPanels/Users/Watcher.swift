@@ -6,7 +6,7 @@ import WarrenMonitor
 import WarrenPanelKit
 import WarrenTerminal
 
-/// A user who can see everything and change nothing.
+/// Adding a watcher: a user who can see everything and change nothing.
 extension Action {
     static let addWatcher = Action(
         name: "add-watcher", defaultKeys: ["W"], label: "add watcher",
@@ -39,7 +39,8 @@ extension Form {
 }
 
 extension Mutation {
-    /// RabbitMQ lists the queues of a vhost only to a user who has a permission in it, even one that matches nothing.
+    /// Adds the user, and gives it a permission that matches nothing in every vhost. RabbitMQ requires some permission
+    /// in a vhost before it lists that vhost's queues to a user.
     fileprivate static func addWatcher(_ change: UserChange) -> Mutation {
         let plain = setUser(change)
         return Mutation(

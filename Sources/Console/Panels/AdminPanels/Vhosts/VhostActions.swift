@@ -68,7 +68,8 @@ extension Mutation {
             },
             perform: { context throws(EndpointError) in
                 let endpoint = try context.endpoint.configuring
-                // The same request declares a vhost and changes one, and the list on the screen may be old.
+                // The same request both creates and updates a vhost, and the list on the screen may be out of date. So
+                // check first whether the vhost exists.
                 let exists = try await endpoint.vhosts().contains { $0.name.exact == name.exact }
                 if isNew, exists { throw .notBegun("the change", reason: "vhost '\(name)' already exists") }
                 if !isNew, !exists { throw .notFound("vhost '\(name)'") }
@@ -78,7 +79,7 @@ extension Mutation {
             }, evidence: isNew ? .vhost(name) : nil, creates: .vhost(name))
     }
 
-    /// Deletes a vhost, after its name was typed.
+    /// Deletes a vhost. The user must confirm by typing its name.
     static func deleteVhost(_ name: String) -> Mutation {
         Mutation(
             words: Words(verb: "delete", inProgress: "Deleting", noun: "vhost", title: name),
@@ -93,7 +94,8 @@ extension Mutation {
 }
 
 extension BlastRadius {
-    /// Counts objects in the definitions, which can be read even for a vhost in which the user has no permission.
+    /// What deleting a vhost would remove. The objects are counted from the definitions, because those can be read even
+    /// for a vhost in which the user has no permission.
     fileprivate static func deleting(vhost name: String, _ endpoint: any Inspecting) async throws(EndpointError)
         -> BlastRadius
     {
@@ -103,7 +105,7 @@ extension BlastRadius {
         if let reason = vhost.info.protection { throw .notBegun("the deletion", reason: reason) }
         let definitions = try await endpoint.configuring.definitions(vhost: name)
         let connections = try await endpoint.connections(ListRequest(vhost: name)).filteredCount
-        // Definitions lack exclusive queues.
+        // Definitions leave out exclusive queues, so list the queues instead if the user has permission to.
         let queues =
             vhost.info.isClosed ? definitions.queues?.count ?? 0 : try await endpoint.everyQueue(vhost: name).count
         let exchanges = (definitions.exchanges ?? []).count { !$0.isReserved }
@@ -124,22 +126,22 @@ extension BlastRadius {
 }
 
 extension Form {
-    /// Adds a vhost, or changes a known one. It has only the fields that the broker can change.
+    /// The form to add a vhost, or to edit the `known` one. It has only the fields that this broker can change.
     package static func vhost(_ known: ListedVhost?, _ state: any PanelContext) -> Form {
         let broker = state.monitor.capabilities
         let taken = state.monitor[.listedVhosts].value?.map(\.info.name) ?? []
-        let describes = known == nil || broker?.changesVhostDescriptions != false
+        let canEditMetadata = known == nil || broker?.changesVhostDescriptions != false
         var fields: [Field] = known == nil ? [.text(.name)] : []
-        if describes {
+        if canEditMetadata {
             fields.append(.text(.description, known?.info.description ?? ""))
             fields.append(
                 .text(.tags, known?.info.tags?.joined(separator: " ") ?? "").hint("separated by spaces"))
         }
-        // The choices that are queue types, as opposed to the one that leaves the type to the broker.
+        // `typeNames` holds the choices that are real queue types, which excludes "broker's default".
         let knownType = known?.info.defaultQueueType.flatMap { $0.isEmpty ? nil : $0 }
         let typeNames = (broker?.queueTypes.map(\.rawValue) ?? []) + [knownType].compactMap { $0 }
         if let broker, broker.hasDefaultQueueType {
-            // A type that is set cannot be removed over HTTP, only replaced.
+            // A default type cannot be unset over HTTP, so "broker's default" is offered only while no type is set.
             let type = known?.info.defaultQueueType
             let types = broker.queueTypes.map(\.rawValue)
             let others = types.contains(type ?? "") ? [] : [type ?? "broker's default"]
@@ -149,7 +151,7 @@ extension Form {
         }
         return Form(
             known.map { "Edit vhost \($0.info.name)" } ?? "Add a vhost", verb: known == nil ? "Add" : "Save",
-            warning: describes ? nil : "\(broker?.productTitle ?? "") cannot change a description or tags.",
+            warning: canEditMetadata ? nil : "\(broker?.productTitle ?? "") cannot change a description or tags.",
             fields: fields + LimitChanges.fields(ListedVhost.limitNames, known?.limits ?? [:]), at: state.now
         ) { fields throws(Problem) in
             let name = known?.info.name ?? fields[.name].text
@@ -164,7 +166,7 @@ extension Form {
                     name: name, description: $0.info.description ?? "", tags: $0.info.tags ?? [],
                     defaultQueueType: $0.info.defaultQueueType)
             }
-            return .setVhost(name, describes && metadata != shown ? metadata : nil, limits, isNew: known == nil)
+            return .setVhost(name, canEditMetadata && metadata != shown ? metadata : nil, limits, isNew: known == nil)
         }
     }
 }

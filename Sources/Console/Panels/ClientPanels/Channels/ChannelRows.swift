@@ -101,12 +101,12 @@ extension MessageStats {
 extension ChannelInfo {
     var unroutableRate: Double? { messageStats?.unroutableRate }
 
-    /// Publishes per second that get a nack; nil if that is at most a tenth of them. No broker counts nacks, so they
-    /// are estimated as the publishes that are neither confirmed nor waiting. The counters and the rates must both show
-    /// them.
+    /// An estimate of the publishes per second that get a nack; nil if that is at most a tenth of all publishes. No
+    /// broker counts nacks, so the estimate is the publishes that are neither confirmed nor waiting for a confirm. Both
+    /// the counters and the rates must show such a gap.
     ///
-    /// RabbitMQ 4.3.6 can count a publish before it is confirmed or waiting. The counters may therefore differ by the
-    /// publishes of one second, or by at least one, without any nack.
+    /// RabbitMQ 4.3.6 can count a publish before it counts it as confirmed or waiting. A gap in the counters is
+    /// therefore ignored up to one second's worth of publishes, or up to 1 at lower rates.
     package var refusedRate: Double? {
         guard confirm == true, let publish = messageStats?.publish, let confirms = messageStats?.confirm,
             let (publishRate, confirmRate) = both(publish.rate, confirms.rate),

@@ -68,7 +68,7 @@ package struct ChannelsPanel: ListPanel {
 }
 
 extension ShownProblems {
-    /// Those problems of its connection in which a channel takes part.
+    /// The problems of a channel's connection that this channel contributes to, judging by its counters.
     package func of(_ channel: ChannelInfo) -> [Problem] {
         (channel.connectionName.map { self[.connection($0)] } ?? []).filter { problem in
             switch problem.kind {

@@ -13,7 +13,8 @@ extension Client {
 }
 
 extension Action {
-    /// Every panel that declares ``Panel/clients(_:)`` can offer it.
+    /// Closes the connections of the selected row. Any panel that implements ``Panel/clients(_:)`` can offer this
+    /// action.
     package static let closeConnection = Action(
         name: "close-connection", defaultKeys: ["x"], label: "close",
         description: "close the client's connection",
@@ -65,7 +66,7 @@ extension Mutation {
 extension BlastRadius {
     static func closing(_ connection: ConnectionInfo) -> BlastRadius {
         let channels = connection.channels.map { $0.counting("channel") }
-        // Several connections may have one name.
+        // Several connections may have the same client name, so add the address unless the title already contains it.
         let address = connection.address.flatMap { connection.title.contains($0) ? nil : " at " + $0 } ?? ""
         return BlastRadius { age in
             [

@@ -9,7 +9,7 @@ import WarrenTerminal
 extension ObjectDetail {
     /// Puts the sessions and links of an AMQP 1.0 connection before the other lines.
     mutating func prepend(sessionsOf connection: ConnectionInfo, _ state: any PanelContext) {
-        // The preview under the list requests no sessions.
+        // Sessions are requested only for an open connection, not for the preview under the list.
         guard connection.hasSessions, state.list.opened == .connection(connection.name) else { return }
         lines = SessionLines(connection, state).lines + [.empty, .head("CONNECTION")] + lines
         needsWholeWidth = true
@@ -17,7 +17,7 @@ extension ObjectDetail {
 }
 
 extension DetailTarget {
-    /// The sessions of an open connection; nil if it has none, or the broker does not list them.
+    /// The request for a connection's AMQP 1.0 sessions; nil if it has none, or the broker does not list them.
     static func sessions(of ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? {
         let connection = state.monitor.connections.value?.items.first { $0.name == ref.id.name }
         guard connection?.hasSessions == true, state.monitor.capabilities?.listsSessions == true else { return nil }

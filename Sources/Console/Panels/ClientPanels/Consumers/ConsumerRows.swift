@@ -7,7 +7,7 @@ import WarrenPanelKit
 /// Consumers as rows of a list.
 enum ConsumerRows {
     static let columns: [Column<ListedConsumer>] = [
-        // No column shows the address of a client that has a name.
+        // Make the address searchable, because no column shows it for a client that has a name.
         .searched { $0.info.channelDetails?.address ?? $0.info.consumerTag },
         .name("QUEUE", 12, "the queue that it consumes", \.info.queue?.name).keptWhole,
         .field("queue", "the queue's full name", text: \.info.queue?.name),
@@ -47,7 +47,8 @@ enum ConsumerRows {
             consumer.ref, consumer, showsVhost: showsVhost, words: "\(consumer.info.title): \(words(consumer))")
     }
 
-    /// The limit in force; 0 for none. A prefetch does not limit a consumer with auto ack.
+    /// The prefetch limit that applies: 0 for no limit, and nil for an AMQP 1.0 link. A consumer with auto ack has no
+    /// limit, whatever its prefetch.
     private static func prefetch(_ consumer: ListedConsumer) -> Int? {
         guard !consumer.info.isLink else { return nil }
         return consumer.info.ackRequired == false ? 0 : consumer.info.prefetchCount

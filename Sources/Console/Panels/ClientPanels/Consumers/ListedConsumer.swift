@@ -6,7 +6,7 @@ import WarrenPanelKit
 /// A consumer with its channel. Brokers count unacknowledged deliveries and acks for each channel only, so all
 /// consumers of a channel show the same figures.
 struct ListedConsumer: Sendable {
-    /// A tag is unique only within its channel, so the name has both.
+    /// Made from the consumer tag and the channel's name, because a tag is unique only within its channel.
     let id: ObjectID
     package let info: ConsumerInfo
     /// Nil if the channel is not loaded.
@@ -16,19 +16,19 @@ struct ListedConsumer: Sendable {
     /// Whether the diagnosis blames it for a problem of its queue.
     var isBlocked = false
 
-    /// The time in which a channel has had unacknowledged deliveries, and its ack counter has not changed.
+    /// A period during which a channel has had unacknowledged deliveries and has sent no ack.
     struct AckWait: Hashable, Sendable {
         /// The channel's ack counter during the wait.
         let acks: Int
-        /// The first poll that saw this counter.
+        /// The time of the first poll that saw this value of the ack counter.
         let since: Duration
-        /// Whether that was the first poll of the channel, so that the wait may have begun long before.
+        /// Whether the wait was already under way when the channel was first polled, so that it may be much longer.
         let isLowerBound: Bool
-        /// The time from the first poll to the last one.
+        /// The time from ``since`` to the latest poll.
         var length = Duration.zero
     }
 
-    /// `twin` counts earlier links with the same tag and queue.
+    /// `twin` is the number of earlier AMQP 1.0 links with the same tag and queue. It keeps their IDs distinct.
     init(_ info: ConsumerInfo, channel: ChannelInfo?, twin: Int = 0) {
         let place = info.channelDetails?.name ?? info.queue?.name ?? ""
         id = ObjectID(
@@ -49,8 +49,9 @@ struct ListedConsumer: Sendable {
     /// The unacknowledged deliveries of its channel.
     var unacked: Int? { channel?.messagesUnacknowledged }
 
-    /// If the consumer's wait began before the first poll, extends it to its queue's time without an ack. The queues
-    /// are polled on every panel, but the consumers only on the Consumers panel.
+    /// A copy whose ack wait, if it is only a lower bound, is extended to the time since its queue's last ack. The
+    /// queue's history can reach further back, because queues are polled on every panel, but consumers only on the
+    /// Consumers panel.
     func withQueueClock(_ history: History) -> ListedConsumer {
         guard let wait = ackWait, wait.isLowerBound, let points = info.queue.map(history.queue),
             let (newest, lastAck) = both(points.last, points.lastAckTime), newest.ack != nil || newest.deliver != nil
@@ -118,7 +119,7 @@ extension PolledList<Page<ListedConsumer>> {
 }
 
 extension Page<ListedConsumer> {
-    /// The first consumers, each with its channel.
+    /// Creates a page of at most `maxConsumers` consumers, each paired with its channel.
     init(consumers: [ConsumerInfo], channels: [ChannelInfo]) {
         let byName = Dictionary(channels.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
         var links: [ConsumerInfo: Int] = [:]

@@ -11,7 +11,7 @@ import WarrenTerminal
 /// The boxes above the timeline of a remote cluster. They show which nodes reach each other, and either the probe's
 /// results or the evidence for each node's state.
 enum ClusterStrip {
-    /// The timeline under it needs this many rows.
+    /// The minimum number of rows that the strip must leave for the timeline below it.
     private static let minRest = 11
     /// The narrowest and the widest column of the matrix.
     private static let cellWidths = 9...18
@@ -22,14 +22,14 @@ enum ClusterStrip {
     /// The columns that the second box needs beside the matrix.
     private static let minSideColumns = 56
 
-    /// Wide enough for the short names of the nodes.
+    /// The width of a column of the matrix: enough for the short node names, within `cellWidths`.
     private static func cellWidth(_ state: any PanelContext) -> Int {
         let names = state.nodeNames
         let widest = state.monitor.cluster.nodes.widest { names.fit($0.name, 0) } + 1
         return min(max(widest, cellWidths.lowerBound), cellWidths.upperBound)
     }
 
-    /// Its height in a panel; 0 if it is not shown. A short panel shows it only during a probe or a failure.
+    /// The height of the strip; 0 if it is not shown. A short panel shows it only during a probe or a failure.
     static func height(_ state: any PanelContext, _ size: Size) -> Int {
         let cluster = state.monitor.cluster
         let probe = state.monitor.probe
@@ -115,6 +115,7 @@ enum ClusterStrip {
         if cluster.isOutOfContact { return ("No node answers", .critical) }
         let count = "\(cluster.servingCount) of \(cluster.nodes.count) serving"
         if cluster.lacksMajority { return ("\(count): no majority", .critical) }
+        // A majority is more than half of the nodes.
         return cluster.nodes.count(where: \.isServing) * 2 > cluster.nodes.count
             ? ("\(count): a majority", .dim) : (count, .warning)
     }
@@ -159,9 +160,9 @@ enum ClusterStrip {
         let names = state.nodeNames
         let label = min(22, probe.nodes.widest { names.fit($0.name, 0) }) + 1
         let count = max(1, size.columns - label - 10)
-        // A cell is a second, or more if the last outage would not be in the picture.
-        let first = probe.nodes.compactMap(\.outages.last?.from).max() ?? probe.end
-        let width = [1_000.0, 2_000, 5_000].first { probe.end - first < $0 * Double(count - 2) } ?? 1_000
+        // Each cell covers one second, or 2 or 5 seconds if that is needed to keep the latest outage in view.
+        let lastOutageStart = probe.nodes.compactMap(\.outages.last?.from).max() ?? probe.end
+        let width = [1_000.0, 2_000, 5_000].first { probe.end - lastOutageStart < $0 * Double(count - 2) } ?? 1_000
         func time(_ place: Int) -> Double { ((probe.end / width).rounded(.up) - Double(count - place)) * width }
         for place in stride(from: 0, to: count - 8, by: 20) {
             canvas.put(
@@ -213,7 +214,8 @@ extension MonitorState {
 
 extension PanelContext {
 
-    /// Why the lists are old while a node is silent or stray; nil at any other time.
+    /// Explains that the lists are not being refreshed, because a node does not respond or the nodes contradict each
+    /// other. Nil at any other time.
     package var heldListsNote: String? {
         guard monitor.cluster.hasHangingLists || monitor.cluster.isDivided else { return nil }
         let age = monitor.queues.age(at: viewedAt).map { ", so the figures are \(Figures.wholeAge($0)) old" } ?? ""

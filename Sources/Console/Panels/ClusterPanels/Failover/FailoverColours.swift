@@ -5,7 +5,7 @@ import WarrenMonitor
 import WarrenReports
 
 extension FailoverWords {
-    /// The state of a node, for the column at the right.
+    /// The word and colour for a node's state, shown at the right end of its lane (its row in the timeline).
     static func lane(_ lane: NodeLane, hasFocus: Bool) -> (String, ThemeRole) {
         switch lane.state {
         case .crashed, .down: return ("down", .critical)

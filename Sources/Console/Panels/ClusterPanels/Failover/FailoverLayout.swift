@@ -1,11 +1,13 @@
 import WarrenTerminal
 
-/// The places of the parts of the Failover panel.
+/// The positions of the parts of the Failover panel.
 ///
-/// The timeline and the events have a box each. A large panel adds the summary above them, and a wide one the replicas.
-/// A short panel has no boxes, and drops the queues' heading, the events and the lanes, in this order. The headline, up
-/// to three queues and what is still safe are always shown. The layout does not depend on the number of events, and a
-/// status line takes its rows from the events only, so nothing else moves.
+/// The timeline and the events each have a box. A large panel adds the summary above them, and a wide panel adds the
+/// replicas. A short panel has no boxes. As it gets shorter, it drops the queues' heading, then the events, then the
+/// nodes' lanes. The headline, up to three queues and the safety note are always shown.
+///
+/// To keep the screen steady, the layout does not depend on the number of events, and status lines take their rows only
+/// from the events.
 struct FailoverLayout: Hashable, Sendable {
     let summary: Rect?
     let timelineBox: Rect?
@@ -14,16 +16,16 @@ struct FailoverLayout: Hashable, Sendable {
     let lanes: Range<Int>
     let queueHead: Int?
     let queues: Range<Int>
-    /// How many rows each queue takes: more of them make the bars taller.
+    /// The height of each queue's bar chart, in rows.
     let queueHeight: Int
     let eventsBox: Rect?
-    /// The lines of the events, with a column for the mark of the selection.
+    /// The area for the list of events, including a column for the selection marker.
     let events: Rect
     let replicas: Rect?
-    /// No rows if the summary says what is safe.
+    /// The area for the safety note, which says what another failure would stop. Empty if the summary shows that note.
     let safe: Rect
 
-    /// Columns of names, of the cells, and of the words at the right.
+    /// The column ranges of a timeline row: the name at the left, the cells of the chart, and the status at the right.
     let label: Range<Int>
     let cells: Range<Int>
     let words: Range<Int>
@@ -35,13 +37,14 @@ struct FailoverLayout: Hashable, Sendable {
     /// - Parameter covered: The rows under `size` that status lines have taken.
     init(_ size: Size, covered: Int = 0, nodes: Int, queues wanted: Int, hasBars: Bool = true) {
         let columns = size.columns
-        var room = size.rows + covered
-        let isBoxed = room >= 14
-        let isLarge = room >= 32 && columns >= 100
+        var rowsLeft = size.rows + covered
+        let isBoxed = rowsLeft >= 14
+        let isLarge = rowsLeft >= 32 && columns >= 100
         let safeWanted = columns < 140 ? 2 : 1
+        // Takes up to `wish` of the remaining rows. The calls below are in order of priority.
         func allot(_ wish: Int) -> Int {
-            let taken = max(0, min(wish, room))
-            room -= taken
+            let taken = max(0, min(wish, rowsLeft))
+            rowsLeft -= taken
             return taken
         }
         let summaryRows = allot(isLarge ? Self.summaryHeight : 0)
@@ -52,7 +55,7 @@ struct FailoverLayout: Hashable, Sendable {
         // The lower border of the timeline, and both borders of the events.
         _ = allot(isBoxed ? 3 : 0)
         var eventRows = allot(isBoxed ? 1 : 0)
-        let laneRows = room >= nodes ? allot(nodes) : 0
+        let laneRows = rowsLeft >= nodes ? allot(nodes) : 0
         let rulerRows = laneRows > 0 ? allot(1) : 0
         eventRows += allot(2 - eventRows)
         let headRows = allot(1)
@@ -60,12 +63,13 @@ struct FailoverLayout: Hashable, Sendable {
         eventRows += allot(3)
         queueRows += allot(wanted - queueRows)
         eventRows += allot(isLarge ? 3 : 1)
-        let extra = hasBars && queueRows == wanted && wanted > 0 ? min(Self.maxQueueHeight - 1, room / wanted) : 0
+        let extra = hasBars && queueRows == wanted && wanted > 0 ? min(Self.maxQueueHeight - 1, rowsLeft / wanted) : 0
         queueHeight = 1 + extra
         _ = allot(extra * wanted)
-        eventRows += allot(room)
+        eventRows += allot(rowsLeft)
 
         var row = 0
+        // Returns the next `count` rows. The calls below place the parts from top to bottom.
         func next(_ count: Int) -> Range<Int> {
             defer { row += count }
             return row..<row + count

@@ -30,7 +30,7 @@ extension PanelContext {
 
     // MARK: Faults
 
-    /// The node for a fault: the selected one, or on the Failover panel the one that the incident hit.
+    /// The node to suggest for a fault: the selected node, or on the Failover panel the node of the shown incident.
     var faultTarget: String? {
         if let node = target(as: { .node($0.name) }) { return node.name }
         let incident = failover.frozen?.incident ?? monitor.clusterLog.incidents.last
@@ -39,7 +39,7 @@ extension PanelContext {
         return monitor.cluster.nodes.contains { $0.name == name && !$0.isServing } ? name : leaderInFocus ?? name
     }
 
-    /// The node that leads the selected queue: a fault there has the most effect.
+    /// The node that leads the selected queue. It is a good target, because a fault there affects the queue most.
     private var leaderInFocus: String? {
         let id = failover.target(monitor)
         return monitor.clusterLog.queues.first { $0.id == id }?.leader
@@ -75,7 +75,7 @@ extension PanelContext {
             + (panel == .failover ? [] : [.show(.failover)])
     }
 
-    /// The text for an incident: the queues that it hit, or else the node.
+    /// Describes an incident by the queues that it affected, or by its node if no watched queue was affected.
     fileprivate func words(of incident: Incident) -> String {
         let hit = monitor.clusterLog.events.filter { $0.at >= incident.at && $0.queue != nil }
         func names(_ kind: ClusterTimeline.Event.Kind) -> (text: String, count: Int)? {
@@ -111,7 +111,7 @@ extension FailoverPanel {
             if !state.monitor.clusterLog.isEmpty { announcedIncidentAt = newest?.at ?? -.infinity }
             return []
         }
-        // The recording has restarted, and its clock with it.
+        // An earlier time than the announced one means that the recording and its clock have restarted.
         if (newest?.at ?? -.infinity) < announced { announcedIncidentAt = newest?.at ?? -.infinity }
         // The consequences of a node's incident arrive in later answers: update the status message while it is on the
         // screen.
@@ -147,12 +147,12 @@ extension FailoverPanel {
         let area = FailoverView.layout(state, FailoverView.body(state, state.panelSize).size, timeline, rows.count)
             .events
         let height = area.rows - FailoverEventsView.aftermath(state, in: area).count
-        // There are few queues, so the page keys move in the events.
+        // The page keys always scroll the events, because there are too few queues to page through.
         if action == .pageUp || action == .pageDown { part = .events }
         move(by: action.step?.lines(height: height) ?? 0, state.monitor, events: timeline.events, height: height)
     }
 
-    /// Stops the timeline, continues it, or goes back or forward in it. Returns the status message.
+    /// Pauses or resumes the timeline, or scrolls it back or forward in time. Returns the status message.
     private mutating func turnTimeline(_ action: Action, _ state: any PanelContext) -> String {
         let keys =
             "\(state.keyName(of: .past)) earlier, \(state.keyName(of: .future)) later, \(state.keyName(of: .pause)) live"

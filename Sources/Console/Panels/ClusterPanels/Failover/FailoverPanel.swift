@@ -56,21 +56,22 @@ package struct FailoverPanel: BackgroundPanel {
     /// The part in which the arrow keys move.
     package enum Part: Hashable, Sendable { case queues, events }
 
-    /// How long the picture of a failure stays on the screen after its last change, before live data returns.
+    /// How long the timeline of a failure stays on the screen after its last change, before live data returns.
     static let holdTime = Duration.seconds(30)
 
     /// A timeline whose window no longer moves. Its figures and events are still updated.
     package struct Frozen: Sendable {
-        /// The recording at the time of freezing, continued since then.
+        /// A copy of the recording, taken when the timeline froze and extended with later data.
         package var recording: ClusterLog
         /// The incident that it shows; nil for the last seconds before it froze.
         var incident: Incident?
         /// How far the window was moved, in milliseconds; negative if earlier.
         var shift = 0.0
-        /// Whether it froze automatically, after it had shown the whole incident. If so, it follows a repair, and a new
-        /// incident or ``FailoverPanel/holdTime`` ends it.
+        /// Whether the timeline froze by itself after showing a whole incident, and not at the user's request. Such a
+        /// timeline moves on to show a repair, and unfreezes on a new incident or after ``FailoverPanel/holdTime``.
         var isAutomatic: Bool
-        /// False if the user has asked for the incident itself.
+        /// Whether the window may move on to the repair of the incident. False if the user has opened the incident
+        /// itself.
         var showsRepair = true
     }
 
@@ -86,7 +87,7 @@ package struct FailoverPanel: BackgroundPanel {
     /// Time of the newest incident that was announced, or that happened before the console started; nil before the
     /// first answer.
     var announcedIncidentAt: Double?
-    /// The status message that announced it.
+    /// The status message that announced the newest incident.
     package var lossStatus: StatusMessage?
     package var part = Part.queues
     /// The selected queue: the lanes show its leader and followers.
@@ -96,17 +97,18 @@ package struct FailoverPanel: BackgroundPanel {
     private var eventsTop = 0
 
     package private(set) var frozen: Frozen?
-    /// Time of the incident that the user has left for the live view.
+    /// The time of the incident that the user has dismissed in order to return to live data.
     private var dismissedIncidentAt: Double?
-    /// Time of the newest incident or repair, and since when it has been on the screen undisturbed.
+    /// The countdown to live data. `change` is the time of the newest incident or repair, and `since` is when its
+    /// ``holdTime`` last started.
     private var rest: (change: Double, since: Duration)?
-    /// Whether that change has been shown for ``holdTime``.
+    /// Whether the newest incident or repair has been shown for ``holdTime``.
     private var hasExpired = false
 
     /// The recording that is drawn.
     package func recording(_ monitor: MonitorState) -> ClusterLog { frozen?.recording ?? monitor.clusterLog }
 
-    /// The incident that is drawn unless a timeline is held; nil for live data.
+    /// The incident to draw if the timeline is not frozen: the newest one. Nil if it was dismissed or has expired.
     private func dueIncident(_ recording: ClusterLog) -> Incident? {
         recording.incidents.last.flatMap { $0.at == dismissedIncidentAt || hasExpired ? nil : $0 }
     }
@@ -126,7 +128,7 @@ package struct FailoverPanel: BackgroundPanel {
             focus: selection, shift: frozen?.shift ?? 0, showsRepair: frozen?.showsRepair ?? true)
     }
 
-    /// The watched queues, those that were down first; then the others.
+    /// The rows of queues: first those that were down, then the other watched queues, then the unwatched ones.
     package func rows(_ monitor: MonitorState) -> [Row] {
         let recording = recording(monitor)
         let incident = frozen?.incident ?? recording.incidents.last
@@ -146,9 +148,9 @@ package struct FailoverPanel: BackgroundPanel {
 
     // MARK: Updates
 
-    /// Updates the panel from the monitor. A frozen timeline is continued; a moving one freezes soon after an
-    /// incident, so that its confirms are kept. `isAtRest` means that the panel is on the screen, and the user is not
-    /// busy with a dialog or the events.
+    /// Updates the panel from the monitor. A frozen timeline receives the new data. A live timeline freezes soon after
+    /// an incident, to keep the confirm counts from around that time. `isAtRest` means that the panel is on the screen
+    /// and the user is not busy with a dialog or the events.
     package mutating func update(_ monitor: MonitorState, at now: Duration, isAtRest: Bool) {
         let recording = monitor.clusterLog
         if let selected = selection, !rows(monitor).contains(where: { $0.id == selected }) { selection = nil }
@@ -159,7 +161,7 @@ package struct FailoverPanel: BackgroundPanel {
         let change = recording.repair(after: newest)?.upperBound ?? newest.at
         if rest?.change != change {
             hasExpired = false
-            // The held recording may end before a late repair.
+            // Unfreeze for a new incident, or for a repair so late that the frozen recording may end before it.
             if frozen?.isAutomatic == true,
                 frozen?.incident?.at != newest.at || change - newest.at > Incident.repairSpan
             {
@@ -181,10 +183,11 @@ package struct FailoverPanel: BackgroundPanel {
         frozen = Frozen(recording: recording, incident: incident, isAutomatic: true)
     }
 
-    /// A past state shows its last incident for this long, while it still has the confirms of that time.
+    /// When the user views the past, an incident is shown for this long after it happened. Soon after that, the
+    /// recording no longer has the confirms from the time of the incident.
     private static let pastIncidentMilliseconds = 55_000.0
 
-    /// Updates the panel for a past state.
+    /// Updates the panel while the user views an earlier state of the monitor.
     mutating func lookBack(_ monitor: MonitorState) {
         let recording = monitor.clusterLog
         frozen = nil
@@ -216,11 +219,11 @@ package struct FailoverPanel: BackgroundPanel {
             guard step < 0, !monitor.clusterLog.isEmpty else { return false }
             freeze(monitor)
         }
-        guard let now = frozen else { return false }
+        guard let held = frozen else { return false }
         let window = timeline(monitor, width: width).window
-        let shift = now.shift + Double(step) * window.cell * Double(max(1, window.count / 2))
-        let moved = window.moved(by: shift - now.shift)
-        guard moved.start < now.recording.now, moved.end > now.recording.now - FailoverPanel.reach else {
+        let shift = held.shift + Double(step) * window.cell * Double(max(1, window.count / 2))
+        let moved = window.moved(by: shift - held.shift)
+        guard moved.start < held.recording.now, moved.end > held.recording.now - FailoverPanel.reach else {
             if wasMoving { frozen = nil }
             return false
         }
@@ -266,7 +269,7 @@ package struct FailoverPanel: BackgroundPanel {
         } ?? 0
     }
 
-    /// The first event that is shown while one is selected.
+    /// The index of the first visible event, scrolled so that the selected event is on the screen.
     package func top(of events: [FailoverTimeline.EventLine], height: Int) -> Int {
         let place = place(in: events)
         return min(max(place - max(0, height - 1), min(eventsTop, place)), max(0, events.count - height))
@@ -279,7 +282,8 @@ package struct FailoverPanel: BackgroundPanel {
         selection ?? recording(monitor).defaultFocus?.id ?? rows(monitor).first?.id
     }
 
-    /// The watched queues after the selected one was added or removed; nil if the user has added the maximum already.
+    /// The list of watched queues with the selected queue added or removed; nil if no queue is selected, or if adding
+    /// it would exceed the maximum.
     func toggled(_ monitor: MonitorState) -> [QueueID]? {
         guard let id = target(monitor) else { return nil }
         if monitor.watched.contains(id) { return monitor.watched.filter { $0 != id } }

@@ -8,7 +8,7 @@ import WarrenPanelKit
 import WarrenReports
 import WarrenTerminal
 
-/// The watched queues: the confirms in each cell, and the outage.
+/// Drawing the rows of the watched queues: a chart of each queue's confirms over time, and its outage.
 extension FailoverView {
     static func drawQueueHead(
         _ rows: [FailoverPanel.Row], hidden: Int, _ timeline: FailoverTimeline, _ layout: FailoverLayout,
@@ -89,7 +89,8 @@ extension FailoverView {
         canvas.put(word, state.showsOldFigures ? .stale : role, endingAt: layout.words.upperBound, row: line)
     }
 
-    /// A type shrinks to a letter before its name is cut, and no two names are cut to the same text.
+    /// The name and type labels that fit in `width`. The type is shortened to one letter before the name is truncated,
+    /// and truncated names stay distinct.
     private static func labels(of rows: [FailoverPanel.Row], width: Int) -> [(name: String, type: String)] {
         zip(TextWidth.cutDistinct(rows.map(\.id.name), max(4, width - 2)), rows).map { name, row in
             let hasRoom = width >= 18 && TextWidth.of(name) + 1 + TextWidth.of(row.type) <= width
@@ -97,8 +98,8 @@ extension FailoverView {
         }
     }
 
-    /// The sign of a cell without confirms. In ASCII, light shades and low bars have the same sign, so another one is
-    /// used.
+    /// The character that marks a cell without confirms. In ASCII it is "!", because the usual shade would look the
+    /// same as a low bar.
     static func gapSign(_ glyphs: GlyphSet) -> Character { glyphs == .ascii ? "!" : "░" }
 
     private static func drawCells(
@@ -117,7 +118,7 @@ extension FailoverView {
         let leaderless = seen.leaderless.indices.filter { seen.leaderless[$0] == true }
         if seen.isMeasured {
             let values = seen.confirms.map { $0.map { Double($0) * 1_000 / window.cell } }
-            // Room above the bars keeps the queues apart.
+            // Leave 20% headroom above the bars, so that the charts of adjacent queues do not touch.
             let chart = FilledChart(
                 values, state.showsOldFigures ? .stale : .confirm,
                 top: FilledChart.roundTop(of: values.map { $0.map { $0 * 1.2 } }))
@@ -125,7 +126,7 @@ extension FailoverView {
             if area.rows > 2, chart.top > 1 {
                 canvas.put(Figures.scale(chart.top) + "/s", .dim, endingAt: layout.label.upperBound, row: area.row)
             }
-            // An outage that is shorter than a cell still takes one.
+            // An outage that is shorter than a cell is still marked, in the cell that contains its midpoint.
             let short = seen.outage.gap.flatMap { window.place(of: ($0.from + ($0.to ?? $0.from)) / 2) }.map {
                 $0..<$0 + 1
             }
@@ -136,7 +137,7 @@ extension FailoverView {
             }
             mark(leaderless, gapSign(state.glyphs), seen.leader == nil ? .critical : .warning)
         }
-        // This also marks a queue without publishers, whose confirms show no gap.
+        // Mark the time without a leader too, because the confirms of a queue without publishers show no gap.
         if seen.wasDown { mark(leaderless, "×", .critical) }
     }
 
@@ -166,14 +167,14 @@ extension FailoverView {
         return (TextWidth.of(both) <= width ? both : outage, seen.outageRole)
     }
 
-    /// How another node has taken a queue over; nil if none has.
+    /// "promoted" or "elected" if another node has taken over the queue; nil otherwise.
     private static func takeover(of queue: QueueID, _ timeline: FailoverTimeline) -> String? {
         let kinds = timeline.events.filter { $0.event.isAbout(queue) }.map(\.event.kind)
         if kinds.contains(.promoted) { return "promoted" }
         return kinds.contains(.leaderElected) ? "elected" : nil
     }
 
-    /// Explains the signs in the lower border, up to the column `end`.
+    /// Draws the legend of the timeline's symbols in the lower border, stopping before the column `end`.
     static func drawLegend(
         _ timeline: FailoverTimeline, _ state: any PanelContext, row: Int, end: Int, _ canvas: inout Canvas
     ) {

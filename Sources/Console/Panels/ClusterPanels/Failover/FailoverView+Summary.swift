@@ -27,7 +27,8 @@ extension FailoverView {
         canvas.draw(TitledBox("Safety"), in: part(second, area.columns)) { drawSafe(state, &$0) }
     }
 
-    /// Whose messages are counted. The messages of applications are never counted.
+    /// The box title and a short name for the source of the counted messages: the demo or the probe. Messages of
+    /// applications are never counted.
     private static func counted(_ state: any PanelContext) -> (title: String, owner: String) {
         state.monitor.recordsTimeline ? ("Demo's checked messages", "demo") : ("Probe's messages", "probe")
     }
@@ -50,7 +51,7 @@ extension FailoverView {
         ]
     }
 
-    /// The watched queues by what the incident did to them.
+    /// The watched queues, grouped by how the incident affected them: down, waited, or no gap.
     private static func outages(_ timeline: FailoverTimeline) -> [Figure] {
         func figure(_ label: String, _ queues: [FailoverTimeline.QueueLine], _ role: ThemeRole, else none: String)
             -> Figure

@@ -83,10 +83,11 @@ enum FailoverView {
         return "live in \(Int((time / .seconds(1)).rounded(.up)))s, or \(key)"
     }
 
-    /// How many cells fit at a size.
+    /// How many cells wide the timeline is in a panel of this size.
     static func cellCount(_ size: Size) -> Int { FailoverLayout(size, nodes: 0, queues: 0).cells.count }
 
-    /// The watched queues; all queues if the selected one is not watched, or none is.
+    /// The rows to show: normally the watched queues, but all queues if the selected queue is unwatched or none is
+    /// watched.
     static func shownRows(_ rows: [FailoverPanel.Row], _ state: any PanelContext) -> [FailoverPanel.Row] {
         let watched = rows.filter(\.isWatched)
         guard let selected = state.failover.selection, !watched.contains(where: { $0.id == selected }),
@@ -97,8 +98,8 @@ enum FailoverView {
 
     // MARK: Header and safety
 
-    /// Draws what has happened, in the upper border of the timeline. Without the boxes of the summary the counts of
-    /// messages follow.
+    /// Draws the headline in the upper border of the timeline. If the layout has no summary boxes, the message counts
+    /// follow the headline.
     private static func drawHeader(
         _ timeline: FailoverTimeline, _ layout: FailoverLayout, _ state: any PanelContext, _ canvas: inout Canvas
     ) {
@@ -135,7 +136,7 @@ enum FailoverView {
             )
         }
         let node = incident.cause.kind == .leaderLost ? incident.cause.subject : incident.cause.node
-        let now = state.monitor.clusterLog.nodes.first { $0.name == node }?.state
+        let nodeState = state.monitor.clusterLog.nodes.first { $0.name == node }?.state
         let clock = FailoverWords.clock(of: incident, timeline, on: state.clock)
         let person = state.injector(of: incident.cause).map { " " + $0 } ?? ""
         let room = max(8, width - 56)
@@ -143,14 +144,15 @@ enum FailoverView {
         let back = state.failover.recording(state.monitor).events.first {
             $0.at > incident.at && $0.node == node && [.nodeServing, .healed].contains($0.kind)
         }
-        // A poll sees the return later than it happened.
+        // If polling detected the node's return, the time is only an upper bound, so say "within" instead of "after".
         let end = back.map {
             ", back \($0.notBefore == nil ? "after" : "within") \(FailoverWords.span($0.at - incident.earliest))"
         }
-        return ("\(name) \(incident.verb(now)) \(clock)\(person)\(end ?? "")", .title)
+        return ("\(name) \(incident.verb(nodeState)) \(clock)\(person)\(end ?? "")", .title)
     }
 
-    /// Names the first node, link or queue that is in trouble although no failure was seen.
+    /// Describes a failure that began before it could be recorded: the first node, link or queue that is still down or
+    /// cut. Nil if there is none.
     private static func earlierFailure(_ state: any PanelContext) -> String? {
         let log = state.monitor.clusterLog
         let nodes = log.nodes.filter { !$0.isServing && $0.state != .unknown }
@@ -185,7 +187,7 @@ enum FailoverView {
             ?? "No failure so far: \(keys)."
     }
 
-    /// Fills a canvas with what is still safe.
+    /// Draws the safety note: whether a majority of the nodes is up, and which queues one more failure would stop.
     static func drawSafe(_ state: any PanelContext, _ canvas: inout Canvas) {
         let safe = state.monitor.stillSafe
         let isCluster = safe.total > 1

@@ -20,6 +20,7 @@ package struct FaultMenu: PanelDialog {
 
     package let nodes: [ClusterNode]
     package let links: [FaultState.Link]
+    /// The index of the chosen node in ``nodes``.
     package private(set) var place: Int
     package var cursor = 0
 

@@ -3,14 +3,14 @@ package import WarrenManagementModel
 package import WarrenMonitor
 import WarrenReports
 
-/// What the console knows of nodes besides their own figures: their state, the queues they lead and hold, how far they
-/// are behind, and their links with faults.
+/// What the console knows about nodes besides their own statistics: their state, the queues that they lead or
+/// replicate, their replication lag, and their faulty links.
 package struct NodeContext: Hashable, Sendable {
-    /// What a node leads and holds, counted from the queues that are loaded.
+    /// How many queues a node leads or replicates, counted among the loaded queues.
     package struct Roles: Hashable, Sendable {
         /// Queues that it leads, or that live on it.
         package var leaders = 0
-        /// Replicated queues of which it holds a member that is not the leader.
+        /// Replicated queues that have a follower on this node.
         var followers = 0
         /// Mirrors of mirrored queues that it holds, and those of them that are in sync.
         var mirrors = 0
@@ -20,7 +20,7 @@ package struct NodeContext: Hashable, Sendable {
     private var nodes: [String: ClusterNode] = [:]
     /// The sides of a partition; nil without one.
     package private(set) var partition: String?
-    /// Nil before they are loaded.
+    /// Nil until the queues are loaded.
     private var queues: [QueueInfo]?
     private var lags: [String: Int] = [:]
     private var faults: [FaultState.Link]?
@@ -55,7 +55,7 @@ package struct NodeContext: Hashable, Sendable {
         nodes[node.name]?.state ?? node.running.map { _ in node.state }
     }
 
-    /// How the state of a node is known; nil if there is nothing to explain.
+    /// The evidence for a node's state, worded to follow "it"; nil if the state needs no explanation.
     package func evidence(of node: String) -> String? {
         nodes[node].flatMap { $0.evidence.isEmpty ? nil : $0.evidence }
     }
@@ -80,7 +80,7 @@ package struct NodeContext: Hashable, Sendable {
         return roles
     }
 
-    /// Entries of the watched quorum queues that it has not written yet; nil if that is unknown.
+    /// The node's largest lag behind the leader of a watched quorum queue, in log entries; nil if it is unknown.
     package func lag(of node: String) -> Int? { lags[node] }
 
     /// Its links that are cut or slow, as text; empty if there are none, nil if that is unknown.
@@ -93,7 +93,8 @@ package struct NodeContext: Hashable, Sendable {
         }
     }
 
-    /// Its faulty links as one text; "ok" if it has none and is not down.
+    /// The node's faulty links as one text. Without any, "ok", or "down" for a node that is down; nil if that is
+    /// unknown.
     func linkWords(of node: NodeInfo) -> String? {
         guard let links = faultyLinks(of: node.name) else { return nil }
         guard links.isEmpty else { return links.joined(separator: ", ") }

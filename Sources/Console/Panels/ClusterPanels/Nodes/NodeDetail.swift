@@ -60,7 +60,7 @@ extension ObjectDetail {
         "allocated_unused": "unused", "reserved_unallocated": "unused",
     ]
 
-    /// Who holds message bodies, by the category that refers to them.
+    /// Labels for the memory that message bodies use, keyed by the category of the processes that refer to the bodies.
     private static let bodyHolders = [
         "connection_channels": "bodies in channels", "connection_writers": "bodies to be sent",
         "connection_readers": "bodies being read", "queue_procs": "bodies in queues",
@@ -78,15 +78,15 @@ extension ObjectDetail {
                 sample.error?.reason ?? (sample.value == nil ? "reading …" : "the broker does not report it"), .dim)
         }
         var parts: [String: Int] = [:]
-        var unheld = breakdown.categories["binary"] ?? 0
+        var unattributed = breakdown.categories["binary"] ?? 0
         for (category, bytes) in breakdown.binaries.sorted(by: { ($0.value, $0.key) > ($1.value, $1.key) }) {
             guard let holder = Self.bodyHolders[category] else { continue }
-            // Several processes may refer to the same body.
-            let own = min(bytes, unheld)
+            // Several processes may refer to the same body, so never attribute more bytes than remain of the total.
+            let own = min(bytes, unattributed)
             parts[holder, default: 0] += own
-            unheld -= own
+            unattributed -= own
         }
-        parts["other bodies"] = unheld
+        parts["other bodies"] = unattributed
         for (category, bytes) in breakdown.categories where category != "binary" {
             parts[Self.memoryCategories[category] ?? "other", default: 0] += bytes
         }

@@ -24,7 +24,7 @@ package struct ListedNode: Sendable {
 
     fileprivate func text(_ count: Int?) -> String? { count.map { NodeRows.count($0, context) } }
 
-    /// Its mirrors that are in sync and all of them, if some are behind.
+    /// The node's mirrors as "in sync/total"; nil if all of them are in sync.
     fileprivate var mirrorsBehind: String? {
         roles.flatMap { $0.inSync < $0.mirrors ? "\($0.inSync)/\($0.mirrors)" : nil }
     }
@@ -107,7 +107,8 @@ package enum NodeRows {
         let context = NodeContext(monitor)
         return nodes.map { listed in
             var node = listed
-            // Warren's nodes share a process, and LavinMQ lists only the one that answers.
+            // Other products run the endpoint's version on every listed node: Warren's nodes share a process, and
+            // LavinMQ lists only the node that answers.
             if monitor.capabilities?.product != .rabbitMQ { node.version = monitor.capabilities?.version }
             var row = row(node, context)
             row.item.stop = StopAnswer(node.name, monitor)
@@ -215,7 +216,7 @@ extension LoggedEvent.Level {
 }
 
 extension NodeInfo {
-    /// Whether the broker gives figures of the node. Without them its alarms are unknown.
+    /// Whether the broker reports statistics for the node. Without them, its alarms are unknown.
     package var hasFigures: Bool { memAlarm != nil || memUsed != nil }
 }
 

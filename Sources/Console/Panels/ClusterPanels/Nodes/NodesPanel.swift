@@ -34,7 +34,8 @@ package struct NodesPanel: ListPanel {
         return detail
     }
 
-    /// Only RabbitMQ reports what uses its memory. The request would hang for a node that is unavailable.
+    /// Requests the node's memory breakdown, which only RabbitMQ reports. An unavailable node is skipped, because the
+    /// request would hang.
     package static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? {
         let monitor = state.monitor
         guard monitor.capabilities?.product == .rabbitMQ, !monitor.isRecorded,

@@ -12,7 +12,7 @@ package struct StopAnswer: Sendable {
 
     package var text: String { "\(word): \(reason)" }
 
-    /// Nil for a node that is unavailable or is the only one.
+    /// Fails if the node is already unavailable, or is the only node.
     init?(_ node: String, _ monitor: MonitorState) {
         guard monitor.cluster.nodes.count > 1, monitor.cluster[node]?.isAway == false else { return nil }
         let check = StopCheck(of: node, monitor)

@@ -31,14 +31,15 @@ struct AuditResults: Sendable {
         }
     }
 
-    /// The most findings of one rule, and the most safe queues, that are listed. The rows are rebuilt every second.
+    /// The maximum number of rows for the findings of one rule, and for safe queues. It keeps the list small, because
+    /// the rows are rebuilt every second.
     static let maxOfAKind = 200
 
-    /// The overview audits a broker by itself only up to this number of queues.
+    /// The overview runs an audit automatically only if the broker has at most this many queues.
     private static let maxQueuesUnasked = 1_000
 
-    /// An audit reads every queue and binding, which takes RabbitMQ seconds for 10,000 queues. The monitor then polls
-    /// less often.
+    /// The full audit. It reads every queue and binding, which takes RabbitMQ seconds for 10,000 queues. The monitor
+    /// polls less often when a request is that slow.
     static let list = PolledList<AuditResults>(
         "audit", rowCount: { $0.page.itemCount },
         fetch: { endpoint, vhost throws(EndpointError) in

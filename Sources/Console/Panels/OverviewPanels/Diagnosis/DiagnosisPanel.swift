@@ -70,7 +70,7 @@ package struct DiagnosisPanel: ListPanel {
 /// A line of the list: a problem, or something that was not checked.
 private struct ListedProblem: Sendable, Encodable {
     let ref: ObjectRef
-    /// Its place in the verdict.
+    /// The row's position in the verdict's order, by which the severity column sorts.
     var place = 0
     let level, kind, name, vhost, age, words: String
     let role: ThemeRole
@@ -156,7 +156,7 @@ extension PanelContext {
         ref.panel == .diagnosis ? problem(at: ref)?.problem.target : ref
     }
 
-    /// The problem that is selected or open, or else the first one of the selected row.
+    /// The selected or open problem. If the selected row is an object, such as a queue, its first problem.
     var selectedProblem: Verdict.Line? {
         guard let ref = panel == .overview ? OverviewPanel.selection(self) : list.target else { return nil }
         return problem(at: problems[ref].first?.ref ?? ref)

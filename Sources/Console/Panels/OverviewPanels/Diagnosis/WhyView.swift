@@ -102,7 +102,7 @@ struct WhyView {
         let line = Plot.Line(chart.figure.rawValue, chart.values.last ?? nil, chart.figure.role) { count in
             (0..<count).map { chart.values.isEmpty ? nil : chart.values[$0 * chart.values.count / count] }
         }
-        // The chart has its own time span, so the ages on the axis are scaled to it.
+        // The axis assumes a span of one minute, so scale each age to the span that this chart really covers.
         let axis = TimeAxis(span: .minute, marks: []) {
             state.clock.time(
                 state.monitor.wallClock + chart.end - (chart.end - chart.start) * ($0 / ChartSpan.minute.length))
@@ -132,7 +132,7 @@ extension Chart.Figure {
 }
 
 extension String {
-    /// With a capital letter, unless it begins with one of some names.
+    /// The string with its first letter capitalised, unless it begins with one of `names`, whose case must be kept.
     fileprivate func capitalizedFirst(unless names: [String]) -> String {
         names.contains(where: hasPrefix) ? self : capitalizedFirst
     }

@@ -71,7 +71,8 @@ package struct EventsPanel: ListPanel, BackgroundPanel {
 
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
         guard action == .open, let event = Self.event(state.list.target, state) else { return nil }
-        // An event is dated back to when it began, and the console showed it a little later.
+        // Travel to the event's time or shortly after: an event is dated to when it began, which is a little before the
+        // console showed it.
         return [.travel(to: event.time, in: [.node, .leader].contains(event.kind) ? .failover : .overview)]
     }
 

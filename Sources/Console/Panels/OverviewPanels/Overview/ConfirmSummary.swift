@@ -10,10 +10,10 @@ struct ConfirmSummary: Sendable {
     /// Channels in confirm mode, and their confirms per second.
     private(set) var confirming = 0
     private(set) var rate: Double?
-    /// Publishes that wait for their confirms. Nil on LavinMQ, which counts only frames. It counts acks and nacks
-    /// alike, and one frame may answer many publishes.
+    /// Publishes that are waiting for a confirm. Nil on LavinMQ, where this cannot be computed: it counts only confirm
+    /// frames (acks and nacks alike), and one frame may cover many publishes.
     private(set) var waiting: Int?
-    /// Channels that wait and get no confirms.
+    /// The number of channels whose confirms are overdue.
     private(set) var late = 0
     /// Publishes per second that get a nack.
     private(set) var refused = 0.0
@@ -62,7 +62,8 @@ extension MonitorState {
         return overview.value?.ratesMode == "none" ? "rates_mode is none" : nil
     }
 
-    /// A rate of the whole broker. RabbitMQ leaves out the counter of an event that never happened, which is 0.
+    /// A rate of the whole broker. A counter that is missing on RabbitMQ counts as 0, because RabbitMQ leaves out the
+    /// counters of events that never happened.
     func rate(_ counter: (MessageStats) -> Measured?) -> Double? {
         guard let stats = overview.value?.messageStats, ratesGap == nil else { return nil }
         return counter(stats).map(\.rate) ?? (capabilities?.product == .rabbitMQ ? 0 : nil)

@@ -17,7 +17,7 @@ struct Dashboard: Sendable {
         let branches: [Branch]?
     }
 
-    /// A queue or an exchange, with the keys of all its bindings to one exchange.
+    /// One destination of an exchange (a queue or another exchange), with the routing keys that lead to it.
     struct Branch: Sendable {
         let keys: String
         let target: ObjectRef
@@ -34,7 +34,7 @@ struct Dashboard: Sendable {
         }
     }
     private(set) var queueTargets: [ObjectRef] = []
-    /// The first names of that list, to find what a name shares with its neighbours.
+    /// The names of the first queues. When a name must be truncated, it is compared with these to keep it distinct.
     var queueNames: [String] { queues.prefix(Self.maxNeighbours).map(\.id.name) }
     /// The width of the longest name among the queues that are in use.
     private(set) var longestName = 0
@@ -53,7 +53,8 @@ struct Dashboard: Sendable {
 
     init() {}
 
-    /// The `selected` queue stays listed, so that the next key cannot act on another one.
+    /// The `selected` queue is always listed, so that the selection cannot jump to another queue just before a key
+    /// press.
     init(_ monitor: MonitorState, queues rows: [QueueRow], selected: QueueID?, problems: ShownProblems) {
         // A retry queue is meant to hold messages, so it is left to the Queues panel unless it has a problem.
         fill(monitor, rows.filter { $0.isProblem || $0.id == selected || !$0.isRetryQueue })
@@ -164,7 +165,7 @@ struct Dashboard: Sendable {
         return count == 0 ? nil : sum / count
     }
 
-    /// 0 for nothing, and one more for each doubling.
+    /// The order of magnitude of a value, in base 2: 0 for nil or zero, and one more each time the value doubles.
     private static func magnitude(_ value: Double?) -> Int {
         guard let value, value.isFinite, value > 0 else { return 0 }
         return 1 + Int((value + 1).exponent)

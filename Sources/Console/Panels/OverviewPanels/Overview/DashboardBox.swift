@@ -32,7 +32,7 @@ package enum DashboardBox: CaseIterable, Sendable {
     }
 }
 
-/// The place of a row that can be selected, inside its box.
+/// A selectable row and its position inside its box.
 package struct Slot {
     package let ref: ObjectRef
     package let area: Rect
@@ -44,10 +44,10 @@ package protocol BoxView {
     var wantedRows: Int { get }
     /// The objects that can be selected, in their order.
     var targets: [ObjectRef] { get }
-    /// Whether its own figures are older than they should be.
+    /// Whether the box's own data is out of date.
     var isStale: Bool { get }
 
-    /// The rows that are on the screen, among them the selected one. Drawing and the mouse both use these places.
+    /// Returns the visible rows, which include the selected one. Drawing and mouse clicks both use these positions.
     func slots(_ size: Size, selected: ObjectRef?) -> [Slot]
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox
     func draw(_ slots: [Slot], _ canvas: inout Canvas)
@@ -58,12 +58,12 @@ extension BoxView {
     package var isStale: Bool { false }
     func slots(_ size: Size, selected: ObjectRef?) -> [Slot] { [] }
 
-    /// One slot for each target from a row on, scrolled so that the selected one is among them.
+    /// Lays out one slot per target, starting at row `first`, and scrolls so that the selected target is visible.
     package func rows(_ size: Size, from first: Int, height: Int = 1, selected: ObjectRef?) -> [Slot] {
         let targets = targets
-        let room = max(0, size.rows - first) / height
-        let top = max(0, (targets.firstIndex { $0 == selected } ?? 0) - room + 1)
-        return targets.dropFirst(top).prefix(room).enumerated().map { line, ref in
+        let visibleCount = max(0, size.rows - first) / height
+        let top = max(0, (targets.firstIndex { $0 == selected } ?? 0) - visibleCount + 1)
+        return targets.dropFirst(top).prefix(visibleCount).enumerated().map { line, ref in
             Slot(ref: ref, area: Rect(column: 0, row: first + line * height, columns: size.columns, rows: height))
         }
     }

@@ -7,7 +7,7 @@ import WarrenTerminal
 package struct DashboardLayout {
     /// The smallest panel with a full layout.
     private static let full = Size(columns: 72, rows: 17)
-    /// The rows of a border.
+    /// The rows that the top and bottom border of a box take.
     private static let frame = 2
     /// The fewest rows for a box that only a large screen has.
     private static let minExtra = 4
@@ -21,7 +21,7 @@ package struct DashboardLayout {
     /// The charts of the selected queue and of the selected exchange, if there is room.
     private(set) var queueCharts: Rect?
     private(set) var exchangeCharts: Rect?
-    /// Whether the first row has the totals, because the box of messages is not on the screen.
+    /// Whether the first row shows the message totals, which it does if the Messages box does not fit.
     private(set) var hasTotalsLine = false
 
     /// - Parameters:
@@ -43,8 +43,8 @@ package struct DashboardLayout {
         let queues = Self.frame + wanted(.queues)
         let exchanges = Self.frame + wanted(.exchanges)
         var top = max(leastTop, min(height / 3, rest - max(queues, exchanges)))
-        // If too few rows are left for the charts of a queue, the upper charts give up rows rather than leave these
-        // blank.
+        // If the rows under the queue list are too few for a queue's charts, shrink the top band until those charts
+        // fit, so that no rows stay blank.
         if rest - top > queues, rest - queues - Self.minExtra >= leastTop {
             top = min(top, rest - queues - Self.minExtra)
         }
@@ -59,10 +59,10 @@ package struct DashboardLayout {
         areas[.attention] = Rect(column: 0, row: top, columns: width, rows: problems)
         areas[.nodes] = Rect(column: 0, row: height - nodes, columns: width, rows: nodes)
 
-        // The queues' names get the room first, but the exchanges always keep theirs.
+        // The Queues box widens to show whole names, but always leaves the minimum width for the Exchanges box.
         let split = min(width - Self.minSide, max(width * 64 / 100, queuesWidth))
         var left = Rect(column: 0, row: top + problems, columns: split, rows: middle)
-        // An empty list has nothing to chart, so it keeps the rows.
+        // An empty list has nothing to chart, so its box takes the whole height of the band.
         areas[.queues] = Self.take(wanted(.queues) > 1 ? queues : middle, from: &left)
         queueCharts = left.rows > 0 ? left : nil
         var right = Rect(column: split, row: top + problems, columns: width - split, rows: middle)
@@ -85,22 +85,24 @@ package struct DashboardLayout {
     private mutating func stack(_ size: Size, focus: DashboardBox, wanted: (DashboardBox) -> Int) {
         let order = DashboardBox.allCases.filter { $0 != .clients }
         var rows: [DashboardBox: Int] = [:]
-        var spare = size.rows - 1
+        var spareRows = size.rows - 1
+        // First give each box that fits its minimum height.
         for box in [focus] + order where rows[box] == nil {
             let least = Self.frame + min(wanted(box), 3)
-            guard least <= spare || box == focus else { continue }
-            rows[box] = min(least, max(0, spare))
-            spare -= min(least, max(0, spare))
+            guard least <= spareRows || box == focus else { continue }
+            rows[box] = min(least, max(0, spareRows))
+            spareRows -= min(least, max(0, spareRows))
         }
         hasTotalsLine = rows[.messages] == nil
-        if !hasTotalsLine { spare += 1 }
+        if !hasTotalsLine { spareRows += 1 }
+        // Then let the boxes grow with the rows that remain.
         for box in [focus] + order {
             guard let has = rows[box] else { continue }
-            let more = max(0, min(spare, Self.frame + wanted(box) - has))
+            let more = max(0, min(spareRows, Self.frame + wanted(box) - has))
             rows[box] = has + more
-            spare -= more
+            spareRows -= more
         }
-        rows[hasTotalsLine ? focus : .messages, default: 0] += max(0, spare)
+        rows[hasTotalsLine ? focus : .messages, default: 0] += max(0, spareRows)
         var row = hasTotalsLine ? 1 : 0
         for box in DashboardBox.allCases {
             guard let height = rows[box] else { continue }

@@ -25,7 +25,7 @@ package struct OverviewPanel: BackgroundPanel {
     package static let actions = PanelActions(
         list: [.nextBox, .previousBox, .chartSpan, .declareQueue, .filter, .undo, .mute] + rowActions.map(\.0))
 
-    /// The actions on the selected row, each with the panels whose objects it takes.
+    /// The actions on the selected row. Each is paired with the kinds of object it accepts, named by their panel.
     private static let rowActions: [(Action, [PanelID])] = [
         (.purgeQueue, [.queues]), (.deleteQueue, [.queues]), (.browse, [.queues]), (.move, [.queues]),
         (.bind, [.queues, .exchanges]), (.publish, [.queues, .exchanges]), (.closeConnection, [.channels]),
@@ -46,7 +46,7 @@ package struct OverviewPanel: BackgroundPanel {
 
     package init() {}
 
-    /// A row without figures for the declared queue, until the loaded rows have the queue.
+    /// Returns a placeholder row for the queue that was just declared, until that queue appears in `rows`.
     private mutating func unlisted(among rows: [QueueRow], _ state: any PanelContext) -> [QueueRow] {
         guard let (id, time) = declared, !rows.contains(where: { $0.id == id }),
             (state.monitor.queues.sampledAt ?? time) - time < Self.maxListingTime
@@ -66,7 +66,7 @@ package struct OverviewPanel: BackgroundPanel {
 
     package static func freshness(_ state: any PanelContext) -> Freshness {
         var freshness = Freshness(state.monitor.overview)
-        // If the broker refuses the nodes, the overview shows that in their place.
+        // A refusal to list the nodes is not an error here, because the overview shows it in place of the nodes.
         if freshness.error == nil, let error = state.monitor.nodes.error, !error.isRefusal { freshness.error = error }
         return freshness
     }
@@ -119,7 +119,8 @@ package struct OverviewPanel: BackgroundPanel {
 
     // MARK: Focus and selection
 
-    /// The box that receives the keys. Until the user chooses, that is the problems if there are any.
+    /// The box that receives key presses. Until the user chooses one, it is the box of problems if there are any, or
+    /// else the Queues box.
     package static func focus(_ state: any PanelContext) -> DashboardBox {
         let box =
             state[Self.self].chosenBox ?? (state.verdict.alarms.isEmpty && state.problem == nil ? .queues : .attention)
@@ -134,7 +135,7 @@ package struct OverviewPanel: BackgroundPanel {
 
     /// The selected row of a box; by default the first.
     private static func selection(in box: DashboardBox, _ state: any PanelContext) -> ObjectRef? {
-        // Every key of the footer asks for this, and making the box of problems takes long.
+        // This runs for every key hint in the footer, so avoid building the box of problems, which is slow.
         let targets = box == .attention ? AttentionBox.targets(state) : box.view(state).targets
         let chosen = state[Self.self].chosenRows[box]
         return chosen.flatMap { targets.contains($0) ? $0 : nil } ?? targets.first
@@ -170,9 +171,9 @@ package struct OverviewPanel: BackgroundPanel {
             select(targets[min(max(0, here + step), targets.count - 1)], in: box)
             return [.selectionMoved]
         }
-        // The boxes show too few rows to filter them, so their panel does that.
+        // A box shows too few rows for a filter to be useful, so open the full panel and filter there.
         if action == .filter { return [.enter(box == .attention ? .queues : box.panel, at: nil), .perform(.filter)] }
-        // The row stays selected while the user works with it.
+        // Remember the row, so that it stays selected during the action even if the rows are reordered.
         if action.needsSelection { select(ref, in: box) }
         guard action == .open else { return nil }
         if ref == AttentionBox.audit { return [.enter(.audit, at: nil)] }
@@ -222,7 +223,7 @@ package struct OverviewPanel: BackgroundPanel {
         }
     }
 
-    /// The selected queue or exchange, in the rows that the list above does not need.
+    /// Draws the charts of the selected queue or exchange in the space that is left under its list.
     private static func drawCharts(of ref: ObjectRef?, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas)
     {
         guard let ref else { return }

@@ -3,10 +3,12 @@ import WarrenMonitor
 import WarrenPanelKit
 import WarrenQueuePanels
 
-/// Chooses which of many queues the overview reads in full: the fullest, those with most unacked, and the busiest.
+/// On a broker with many queues, chooses those that the overview reads in full: the fullest, those with the most
+/// unacked messages, and the busiest.
 ///
-/// The counts of all queues have no rates. Only the broker can rank by rate, and for that RabbitMQ collects the
-/// statistics of every queue. So it is asked rarely, and only for the names.
+/// The message counts that are polled for all queues include no rates, so only the broker can rank by rate. RabbitMQ
+/// collects the statistics of every queue to do so. The ranking is therefore requested rarely, and only the queues'
+/// names are kept.
 struct QueueRanking: Sendable {
     /// How many of the busiest queues are requested.
     static let places = 20
@@ -18,7 +20,7 @@ struct QueueRanking: Sendable {
     private var countedAt: Duration?
     private var busiest: [QueueID] = []
     private var vhost: String?
-    /// When the open request was sent.
+    /// When the pending request was sent; nil if none is pending.
     private var askedAt: Duration?
     private var dueAt = Duration.zero
     /// When the broker last ranked by rate; nil if it has not.
@@ -27,7 +29,7 @@ struct QueueRanking: Sendable {
     /// The queues to read besides those on the screen.
     var candidates: [QueueID] { busiest + byCounts }
 
-    /// Follows the counts, and returns the request that is due.
+    /// Updates the ranking by message counts, and returns a request to rank by rate if one is due.
     mutating func follow(_ monitor: MonitorState, at now: Duration) -> [PanelEffect] {
         if vhost != monitor.wantedQueues.vhost {
             self = QueueRanking()
@@ -45,7 +47,8 @@ struct QueueRanking: Sendable {
         return [.request(RankByRate(vhost: vhost))]
     }
 
-    /// Stores the broker's answer; nil if it could not sort. The box then says that the rates are not ranked.
+    /// Stores the broker's ranking by rate. `queues` is nil if the broker could not sort; the Queues box then says that
+    /// the rates are not ranked.
     mutating func receive(_ queues: [QueueID]?, vhost: String?, at now: Duration) {
         guard vhost == self.vhost, let askedAt else { return }
         self.askedAt = nil

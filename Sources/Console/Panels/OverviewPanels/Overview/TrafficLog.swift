@@ -8,11 +8,11 @@ package struct TrafficLog: Sendable {
 
     private(set) var points: [OverviewPoint] = []
 
-    /// Adds the samples that are new. Those that the broker has kept arrive late, and go to the front.
+    /// Adds the new samples. Older samples from the broker's own history arrive later, and are inserted at the front.
     package mutating func record(_ monitor: MonitorState) {
         let history = monitor.history.overview
 
-        // RabbitMQ leaves out a figure that has always been 0, and the chart shows that as its base line.
+        // RabbitMQ omits a rate that has always been 0. Fill in 0, so that the chart draws a line along its base.
         let current: [(WritableKeyPath<OverviewPoint, Double?>, Double?)] = [
             (\.publish, monitor.rate(\.publish)), (\.deliver, monitor.rate(\.deliverGet)),
             (\.confirm, monitor.rate(\.confirm)),

@@ -57,8 +57,8 @@ extension PanelContext {
 }
 
 extension Mutation {
-    /// Sets what is left of a policy without its mirroring keys, unless the policy has changed since the checklist was
-    /// read.
+    /// Replaces a policy with `rest`, the same policy without its mirroring keys, or clears it if no key is left. Fails
+    /// if the policy has changed since the checklist was read.
     fileprivate static func stripMirroring(leaving rest: PolicyInfo) -> Mutation {
         var mutation: Mutation =
             if !rest.definition.isEmpty {
@@ -98,8 +98,8 @@ extension Mutation {
                     throw .notFound("feature flag '\(name)'")
                 }
                 if let reason = flag.enableRefusal { throw .notBegun("enabling", reason: reason) }
-                // Not every flag that breaks a mixed cluster is marked as unavailable in it (RabbitMQ 4.2.5 beside
-                // 4.3.6).
+                // Check the nodes' versions too, because RabbitMQ does not mark every flag that would break a
+                // mixed-version cluster as unavailable (seen with 4.2.5 and 4.3.6).
                 let nodes = try await endpoint.nodes()
                 let releases = Set(nodes.compactMap(\.version)).sorted()
                 guard releases.count < 2 else {

@@ -16,8 +16,8 @@ package struct UpgradePanel: ListPanel {
     package static let isPerVhost = false
     package static let actions = PanelActions(both: [.fixForUpgrade], list: [.upgradeTarget])
 
-    /// A checklist for each possible target. This reads every queue and binding, which takes RabbitMQ seconds for
-    /// 10,000 queues.
+    /// One checklist for each release that the broker can be upgraded to. Fetching them reads every queue and binding,
+    /// which takes RabbitMQ seconds for 10,000 queues.
     static let list = PolledList<[UpgradeResults]>(
         "upgrade checklist", minInterval: .seconds(30), rowCount: { $0.first?.page.itemCount ?? 0 },
         fetch: { endpoint, _ throws(EndpointError) in
@@ -37,12 +37,12 @@ package struct UpgradePanel: ListPanel {
         rows: { rows, _ in rows.map { Row($0.ref, $0, words: $0.words, role: $0.role, isUrgent: $0.role == .critical) }
         })
 
-    /// How often the user has asked for the next target.
+    /// How many times the user has switched to the next target release.
     var turns = 0
 
     package init() {}
 
-    /// There is always at least one checklist.
+    /// Returns the checklist for the selected target release. `all` is never empty.
     fileprivate func chosen(of all: [UpgradeResults]) -> UpgradeResults { all[turns % all.count] }
 
     package static func write(_ state: any PanelContext, to document: inout SnapshotDocument) {
@@ -75,7 +75,7 @@ package struct UpgradePanel: ListPanel {
         return detail
     }
 
-    /// The list, with the step and the verdict in its border.
+    /// Draws the list, with the upgrade path and the verdict in its border.
     package static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
         ObjectListView.draw(state, &canvas)
         guard state.list.opened == nil, let checklist = state.upgradeResults?.checklist else { return }
@@ -143,8 +143,9 @@ struct UpgradeRow: Sendable, Encodable {
     }
 
     let content: Content
-    /// Its place in the checklist, and the number of its rule there.
+    /// The row's index in the checklist.
     let place: Int
+    /// The position of the row's rule in the order of fixes, from 1; nil for a remark.
     var step: Int?
 
     var item: UpgradeChecklist.Item? { if case .item(let item) = content { item } else { nil } }
@@ -198,7 +199,7 @@ struct UpgradeRow: Sendable, Encodable {
 }
 
 extension UpgradeChecklist.Item {
-    /// The object in its own panel; nil for a flag.
+    /// A link to the affected object in its own panel; nil for a feature flag.
     fileprivate var object: ObjectRef? {
         switch kind {
         case .flag: nil

@@ -40,7 +40,7 @@ enum ExchangeRows {
         return row
     }
 
-    /// RabbitMQ gives no statistics before the first message.
+    /// Whether the exchange has no statistics. RabbitMQ reports none before the first message.
     private static func isUnused(_ exchange: ExchangeInfo) -> Bool {
         exchange.publishIn == nil && exchange.publishOut == nil
     }

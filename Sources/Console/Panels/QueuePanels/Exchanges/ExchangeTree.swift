@@ -5,7 +5,8 @@ import WarrenPanelKit
 
 /// The exchanges with their bindings and destinations, as lines of a tree.
 struct ExchangeTree {
-    /// Maximum number of lines: the same part of a tree may occur in many places.
+    /// The maximum number of lines. A limit is needed because a subtree is repeated under every binding that leads to
+    /// it.
     static let lineLimit = 5_000
     /// Maximum number of exchanges on the path from a root to a leaf.
     static let depthLimit = 32
@@ -33,10 +34,11 @@ struct ExchangeTree {
         }
         let destinations = Set(
             named.filter { $0.destinationType == .exchange }.map { ObjectID(vhost: $0.vhost, name: $0.destination) })
-        let known = exchanges.map(\.id).filter { !$0.name.isEmpty }.sorted()
-        for id in known where !destinations.contains(id) && bindings[id] != nil { grow(id) }
-        for id in known where bindings[id] != nil && !seen.contains(id) { grow(id) }
-        let idle = known.filter { bindings[$0] == nil && !destinations.contains($0) }
+        let exchangeIDs = exchanges.map(\.id).filter { !$0.name.isEmpty }.sorted()
+        for id in exchangeIDs where !destinations.contains(id) && bindings[id] != nil { grow(id) }
+        // Any exchange with bindings that was not reached above is in a cycle, or is reached only from one.
+        for id in exchangeIDs where bindings[id] != nil && !seen.contains(id) { grow(id) }
+        let idle = exchangeIDs.filter { bindings[$0] == nil && !destinations.contains($0) }
         if !idle.isEmpty {
             if !lines.isEmpty { add(.empty) }
             add(.head("\(idle.count) WITHOUT BINDINGS"))

@@ -17,7 +17,7 @@ package struct ExchangesPanel: ListPanel {
         unlisted: { .exchange($0) },
         rows: { exchanges, state in exchanges.map { ExchangeRows.row($0, showsVhost: state.monitor.showsVhost) } })
 
-    /// How many published bodies the publish form offers again.
+    /// How many recently published bodies the publish form remembers.
     private static let maxRememberedBodies = 10
 
     /// The topology that the open route tester uses; nil until it has arrived.

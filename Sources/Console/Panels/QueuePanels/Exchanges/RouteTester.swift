@@ -42,7 +42,7 @@ extension VhostTopology {
 /// Shows where a message would go from an exchange, while its routing key and its headers are typed.
 struct RouteTester: PanelDialog {
     private static let maxLines = 500
-    /// The tree ends at this indentation, which is 32 levels of three columns.
+    /// Branches are not followed beyond this indentation, which is 32 levels of three columns.
     private static let maxIndentColumns = 96
 
     let exchange: ObjectID
@@ -138,18 +138,18 @@ struct RouteTester: PanelDialog {
     ) {
         guard let found = topology.routingExchange(name), seen.insert(name.exact).inserted, seen.count < Self.maxLines
         else { return }
-        var ways = found.bindings.map {
+        var branches = found.bindings.map {
             (
                 label: $0.condition, to: $0.destination, isQueue: $0.destinationType == .queue,
                 isTaken: steps.contains(.binding($0))
             )
         }
         if let alternate = found.alternate {
-            ways.append(("(unroutable)", alternate, false, steps.contains(.alternate(of: name.exact))))
+            branches.append(("(unroutable)", alternate, false, steps.contains(.alternate(of: name.exact))))
         }
-        ways.sort { ($0.isTaken ? 0 : 1, $0.to, $0.label) < ($1.isTaken ? 0 : 1, $1.to, $1.label) }
-        for (place, way) in ways.enumerated() where lines.count < Self.maxLines {
-            let isLast = place == ways.count - 1
+        branches.sort { ($0.isTaken ? 0 : 1, $0.to, $0.label) < ($1.isTaken ? 0 : 1, $1.to, $1.label) }
+        for (place, way) in branches.enumerated() where lines.count < Self.maxLines {
+            let isLast = place == branches.count - 1
             let isUnknown = way.isTaken && way.isQueue && !route.certainQueues.contains(way.to.exact)
             let target =
                 way.isQueue ? "queue \(way.to)" : "exchange \(way.to) (\(topology.exchange(way.to)?.type ?? "missing"))"

@@ -1,7 +1,7 @@
 import WarrenConsoleKit
 import WarrenMessagesModel
 
-/// A body as it is shown: unpacked, and no longer than ``ReadMessage/keptBytes``.
+/// A message body as it is shown: decompressed, and no longer than ``ReadMessage/keptBytes``.
 struct ShownBody: Sendable {
     let bytes: [UInt8]
     /// Whether the body is longer than ``bytes``.
@@ -19,7 +19,7 @@ struct ShownBody: Sendable {
     /// The body as text; nil if it is binary.
     var text: String? { Self.text(bytes[...], isCut: isCut) }
 
-    /// Its beginning, in one line.
+    /// The beginning of the body, on one line.
     func preview(width: Int) -> String {
         let start = bytes.prefix(max(0, width) * 4)
         guard let text = Self.text(start, isCut: isCut || start.count < bytes.count) else {
@@ -29,7 +29,8 @@ struct ShownBody: Sendable {
     }
 
     static func text(_ bytes: ArraySlice<UInt8>, isCut: Bool) -> String? {
-        // Protocol Buffers and MessagePack are often valid UTF-8, but have control characters below the tab.
+        // Treat control characters below the tab as a sign of binary data. Protocol Buffers and MessagePack are often
+        // valid UTF-8, but contain such characters.
         guard !bytes.contains(where: { $0 < UInt8(ascii: "\t") }) else { return nil }
         // A truncated body may end with up to three bytes of an incomplete character.
         return (0...(isCut ? 3 : 0)).lazy.compactMap { String(validating: bytes.dropLast($0), as: UTF8.self) }.first
@@ -90,10 +91,10 @@ enum BodyFormat: String, CaseIterable, Sendable {
 
     /// Each line has the offset, the bytes in hex, and the same bytes as ASCII characters.
     private static func hexLines(_ body: [UInt8], width: Int) -> [[Phrase]] {
-        let count = [32, 16, 8].first { 7 + 4 * $0 <= width } ?? 4
-        return stride(from: 0, to: body.count, by: count).map { start in
-            let bytes = body[start..<min(start + count, body.count)]
-            let gap = String(repeating: "   ", count: count - bytes.count)
+        let bytesPerLine = [32, 16, 8].first { 7 + 4 * $0 <= width } ?? 4
+        return stride(from: 0, to: body.count, by: bytesPerLine).map { start in
+            let bytes = body[start..<min(start + bytesPerLine, body.count)]
+            let gap = String(repeating: "   ", count: bytesPerLine - bytes.count)
             let printable = UInt8(ascii: " ")...UInt8(ascii: "~")
             let letters = String(decoding: bytes.map { printable.contains($0) ? $0 : UInt8(ascii: ".") }, as: UTF8.self)
             let offset = hex([UInt8(start >> 8 & 255), UInt8(start & 255)], "")

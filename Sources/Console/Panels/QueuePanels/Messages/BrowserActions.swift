@@ -121,11 +121,12 @@ extension Action {
 /// The messages in the browser to which an action applies.
 package struct MessageChoice: Sendable {
     package let messages: [ReadMessage]
-    /// The queue, the stream or the exchange.
+    /// The queue, stream or exchange that the messages were read from.
     package let from: ObjectID
-    /// The reading that holds them; nil if they can only be copied.
+    /// Identifies the ``MessageFeed`` that holds the messages unacked; nil if they are not held, and so can only be
+    /// copied.
     let holder: Ticket?
-    /// "41 messages: rejected from orders.eu".
+    /// A summary for dialogs, such as "41 messages: rejected from orders.eu".
     package let words: String
     /// The file that they were read from, if any.
     var file: String?
@@ -230,8 +231,8 @@ extension Mutation {
     fileprivate static let holdingSummary =
         "No consumer gets these messages until you close the browser or are idle for two minutes."
 
-    /// Holds the first messages of a queue for the browser, or for the order `sendBack`. The change lasts until they
-    /// are back in their queue.
+    /// Reads the first messages of a queue and holds them unacked, either to browse them or, if `sendBack` is given, to
+    /// send them back to their origin. The mutation keeps running until the held messages are back in their queue.
     package static func browse(_ look: MoveOrder, _ ticket: Ticket, for sendBack: MoveOrder? = nil) -> Mutation {
         let reading = ReadOrder.queue(look.from, count: look.count, safetyCopies: look.safetyCopies)
         return Mutation(
@@ -280,12 +281,13 @@ extension Mutation {
                         + (moved.map { [.status(StatusMessage(outcome: .warning, text: "\($0.text); \(risk.clause)"))] }
                             ?? [])
                 }
-                // Without a move, the panel says how the reading has ended.
+                // Show the result of the move, if there was one. Otherwise clear the status line in the Messages panel,
+                // which itself shows how the reading ended.
                 return effects + (moved != nil || state.panel == .messages ? [.status(moved)] : [])
             })
     }
 
-    /// Identifies the request of a reading: two mutations with equal values are the same change.
+    /// The `request` of a browse mutation. Two mutations with equal requests count as the same change.
     package struct Reading: Hashable, Sendable {
         package let ticket: Ticket
         package let order: MoveOrder

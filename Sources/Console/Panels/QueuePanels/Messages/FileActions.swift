@@ -78,7 +78,7 @@ extension PanelContext {
 }
 
 extension MessagesPanel {
-    /// The line that stays on the screen until all messages that were taken into a file are restored.
+    /// The reminder that some messages exist only in a file. It stays on the screen until they are all restored.
     package static func reminder(_ state: any PanelContext) -> String? {
         guard let files = state[Self.self].onlyInFiles, let first = files.first else { return nil }
         let count = files.map(\.count).saturatedSum
@@ -136,13 +136,14 @@ extension Mutation {
         var whole = MoveOrder(from: queue, to: .file(copy.path))
         whole.safetyCopies = copy.directory
         let order = whole.listing(held, waiting: feed.hold?.waiting ?? 0)
-        // A body may be saved as Base64, and a header takes about three times its size as JSON.
+        // Estimate the file's size. A body may grow by a third as Base64, and a header takes about three times its size
+        // as JSON.
         let heldBytes = held.reduce(0) { $0 + $1.size * 4 / 3 + $1.header.count * 3 }
         let bytesEach = heldBytes / max(1, held.count) + QueueCopy.lineOverheadBytes
 
         @Sendable func check(_ endpoint: any Inspecting) async throws(EndpointError) -> (needed: Int, free: Int) {
             let found = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
-            // The statistics may still list the browser's own consumers.
+            // Do not count the browser's own consumers, which the statistics may still list.
             guard
                 let consumers = found.consumerDetails?.count(where: { !$0.consumerTag.hasPrefix(HoldStatus.tagPrefix) })
                     ?? found.consumers
@@ -180,6 +181,7 @@ extension Mutation {
                 }
             }, refusal: move.refusal, willStart: move.willStart,
             perform: { context throws(EndpointError) in
+                // Check again, because consumers or free disk space may have changed since the confirmation.
                 _ = try await check(context.endpoint)
                 do throws(MessageFileError) { _ = try TakenFile(creating: copy.path) } catch {
                     throw .notBegun("the removal", reason: error.description)

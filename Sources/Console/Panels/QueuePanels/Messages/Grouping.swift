@@ -3,8 +3,8 @@ package import WarrenMessagesModel
 
 /// What the messages of one group have in common.
 package enum Grouping: Hashable, Sendable {
-    /// Groups failed messages by task, reason, origin and the error that a consumer noted, and all others by routing
-    /// key.
+    /// Groups failed messages by their task, reason, origin and the error that a consumer recorded. Other messages are
+    /// grouped by routing key.
     case cause
     /// Groups by the result of ``ReadMessage/value(named:)``.
     case value(String)

@@ -4,7 +4,7 @@ struct JSONLayout {
     /// What may come next (RFC 8259).
     private enum Expected { case value, key, colon, commaOrEnd }
 
-    /// Deeper levels get no more indentation, so the lines cannot grow faster than the body.
+    /// Levels deeper than this are not indented further, so that deep nesting cannot make the output huge.
     private static let deepestIndent = 12
     private static let whitespace = Array(" \n\r\t".utf8)
     /// The bytes besides whitespace that end a number, `true`, `false` or `null`.

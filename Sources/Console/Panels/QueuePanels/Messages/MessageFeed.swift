@@ -5,7 +5,8 @@ import WarrenManagementModel
 package import WarrenMessagesModel
 package import WarrenPanelKit
 
-/// The reading of a queue, a tail or a stream, as the Messages panel shows it.
+/// The state of one reading, as the Messages panel shows it. A reading is a session that gets messages from a queue, a
+/// stream, a file or the tail of an exchange.
 package struct MessageFeed: Sendable {
     /// Held messages go back to their queue if no key is pressed for this long.
     static let idleTime: Duration = .seconds(120)
@@ -36,13 +37,13 @@ package struct MessageFeed: Sendable {
     var isInGroups = false
     /// The body that was edited last, with the number of its message. The next edit starts from it.
     var draft: (number: Int, body: [UInt8])?
-    /// The offsets of the first and the latest message of a stream that arrived.
+    /// The stream offsets of the first and the latest message that were received.
     var offsets: (first: Int, latest: Int)?
     /// Whether the worker was asked for messages and has not sent any yet.
     var isAsking = false
-    /// The first line on the screen of the open message; nil while the list is shown.
+    /// The scroll position in the open message, in lines; nil while the list is shown.
     var openAt: Int?
-    /// The format that the user chose; it is used for every message that it fits.
+    /// The body format that the user chose. It is used for every message whose body can be shown in it.
     var format: BodyFormat?
     /// The selected message, while it is open or shown under the list.
     package var page: MessagePage?
@@ -110,7 +111,7 @@ extension MessageFeed {
         }
     }
 
-    /// What has arrived and what has not.
+    /// The counts above the list, such as how many messages were received, skipped or are still waiting.
     package var figures: [(text: String, role: ThemeRole)] {
         var parts: [(String, ThemeRole)] = [("\(log.received.grouped) \(isQueue ? "read" : "received")", .text)]
         if let search { parts = [("\(search.searched.grouped) searched", .text)] }

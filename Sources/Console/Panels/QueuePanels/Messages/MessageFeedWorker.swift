@@ -9,9 +9,10 @@ import WarrenTopology
 
 /// A request from the console to the ``MessageFeedWorker``. The ticket identifies the reading.
 package enum ReadCommand: PanelRequest {
-    /// Begin to read a stream, and end the reading before it. A tail is a change, so it begins as a ``Mutation``.
+    /// End the previous reading and begin to read a stream. There is no such command for a tail, which changes the
+    /// broker and so begins as a ``Mutation``.
     case begin(Ticket, QueueID, StreamStart)
-    /// Begin to search a file, and end the reading before it.
+    /// End the previous reading and begin to search a file.
     case search(Ticket, ReadOrder)
     /// Send one more batch as soon as messages are available.
     case more(Ticket)
@@ -33,7 +34,8 @@ extension PanelEffect {
 
 /// An event that the ``MessageFeedWorker`` reports to the console.
 package enum ReadNews: Sendable {
-    /// Messages have arrived, or the state of the tail has changed. The first one says that the reading has begun.
+    /// Messages have arrived, or the state of the tail has changed. The first such event means that the reading has
+    /// begun.
     case arrived(Ticket, [ReadMessage], TailStatus?)
     /// The status of the messages that are held from a queue has changed.
     case holds(Ticket, HoldStatus)
@@ -47,7 +49,7 @@ package enum ReadNews: Sendable {
     case firstOffset(QueueID, Result<Int?, EndpointError>)
 }
 
-/// Runs the reading of a queue, a tail or a stream, one at a time. ``close()`` ends it.
+/// Reads from a queue, a tail or a stream in the background. Only one reading runs at a time, and ``close()`` ends it.
 ///
 /// Messages are posted only after ``ReadCommand/more(_:)``, so they cannot pile up behind a blocked terminal.
 final class MessageFeedWorker: Worker {
@@ -64,7 +66,7 @@ final class MessageFeedWorker: Worker {
         var openTails = 0
         /// Readings with tickets up to this number must not begin any more.
         var stopped = 0
-        /// The reading whose next messages the console waits for.
+        /// The reading for which the console has requested another batch.
         var asked: Ticket?
     }
 
@@ -110,7 +112,7 @@ final class MessageFeedWorker: Worker {
         }
     }
 
-    /// Begins a reading, which continues in the background. Returns false if a stop came first.
+    /// Begins a reading, which continues in the background. Returns false if it was stopped while it was opening.
     /// - Throws: If it did not begin for another reason.
     @discardableResult
     func begin(_ order: ReadOrder, _ ticket: Ticket, at endpoint: any Inspecting) async throws(EndpointError) -> Bool {
@@ -147,7 +149,8 @@ final class MessageFeedWorker: Worker {
         do throws(EndpointError) {
             try await begin(.queue(id, count: look.count, safetyCopies: look.safetyCopies), ticket, at: endpoint)
         } catch .notBegun(let what, let reason) where mayUseManagement {
-            // The management API puts the messages back at once, and its JSON cannot be restored exactly.
+            // Fall back to the management API. It requeues the messages at once, and its JSON is too inexact for a
+            // safety copy, so refuse if a safety copy is wanted and requeueing could lose messages.
             let losses = try await MovePlan.read(look, at: endpoint).source?.losses(returning: .init(), heldSince: nil)
             guard look.safetyCopies == nil || losses == [] else {
                 throw .notBegun(
@@ -196,13 +199,13 @@ final class MessageFeedWorker: Worker {
             while (try? await Task.sleep(for: Self.pace)) != nil {
                 let messages = try source.dequeue(atMost: contents.withLock { $0.asked == ticket } ? batch : 0)
                 defer {
-                    if let now = source.hold, now != hold {
-                        hold = now
-                        post([.news(.holds(ticket, now))])
+                    if let latest = source.hold, latest != hold {
+                        hold = latest
+                        post([.news(.holds(ticket, latest))])
                     }
-                    if let now = source.search, now != search {
-                        search = now
-                        post([.news(.searched(ticket, now))])
+                    if let latest = source.search, latest != search {
+                        search = latest
+                        post([.news(.searched(ticket, latest))])
                     }
                 }
                 guard !messages.isEmpty || source.tail != status else { continue }
@@ -217,7 +220,7 @@ final class MessageFeedWorker: Worker {
         }
         await source.close()
         if source.tail != nil { contents.withLock { $0.openTails -= 1 } }
-        // The console waits for an event before it looks at `isBusy` again.
+        // Post an empty event to wake the console, which checks `isBusy` only after an event.
         post([])
     }
 

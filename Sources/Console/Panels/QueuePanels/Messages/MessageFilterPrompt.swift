@@ -3,7 +3,7 @@ import WarrenMessagesModel
 import WarrenPanelKit
 import WarrenTerminal
 
-/// The filter of the messages while it is typed, in place of the footer. The list is updated after each key.
+/// The prompt for typing a message filter, shown in place of the footer. The list is updated after each key.
 struct MessageFilterPrompt: PanelDialog {
     /// The filter that Escape brings back.
     private let before: MessageSelection
@@ -28,7 +28,7 @@ struct MessageFilterPrompt: PanelDialog {
         case .escape, .control("c"): return [.dialog(nil), show(before)]
         case .enter:
             guard let filter = try? parsed.get() else { return [] }
-            // A stream or a file is searched again from its start, which is too much work for each key.
+            // Only now search a stream or a file again from its start. Doing so after every key would be too slow.
             return [.dialog(nil)] + state.filterMessages(filter, after: before)
         default:
             var next = self

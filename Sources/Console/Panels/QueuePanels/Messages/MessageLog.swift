@@ -1,7 +1,6 @@
 package import WarrenMessagesModel
 
-/// The messages of one reading that the console keeps: those that pass the filter with their groups, the selection and
-/// the marks.
+/// The messages that the console keeps from one ``MessageFeed``, with their filter, groups, selection and marks.
 package struct MessageLog: Sendable {
     /// A message with its number in the reading, from 0.
     package struct Entry: Sendable {
@@ -14,7 +13,7 @@ package struct MessageLog: Sendable {
         package fileprivate(set) var group: String
     }
 
-    /// The listed messages that have one label.
+    /// The listed messages that share a label.
     package struct Group: Hashable, Sendable {
         package let label: String
         /// The row of the group's first message.
@@ -26,7 +25,7 @@ package struct MessageLog: Sendable {
     /// are forgotten first.
     static let maxMessages = 2_000
     package static let maxBytes = 16 << 20
-    /// Reading pauses when this much is listed from the selected message on.
+    /// Reading pauses once this many messages, or bytes, are listed from the selection onwards.
     private static let maxMessagesAhead = maxMessages / 4
     private static let maxBytesAhead = maxBytes / 4
 
@@ -45,7 +44,7 @@ package struct MessageLog: Sendable {
     package private(set) var cursor = 0
     /// The numbers of the marked messages. All of them are listed.
     package private(set) var marks: Set<Int> = []
-    /// The first row on the screen, unless the selection has left the screen.
+    /// The scroll position: the first visible row. The view adjusts it to keep the selection visible.
     package var top = 0
     /// Whether the selection moves to each new message.
     var follows: Bool { didSet { if follows { cursor = max(0, rows.count - 1) } } }
@@ -61,7 +60,7 @@ package struct MessageLog: Sendable {
     /// The place in ``groups`` of the selected message's group.
     var groupCursor: Int? { selected.flatMap { entry in groups.firstIndex { $0.label == entry.group } } }
 
-    /// The messages that are kept, also those that the filter hides; the oldest first.
+    /// All kept messages, oldest first, including those that the filter hides.
     var all: [Entry] { (rows + hidden).sorted { $0.number < $1.number } }
 
     /// How many messages are kept.
@@ -114,7 +113,7 @@ package struct MessageLog: Sendable {
         if !marks.isEmpty { marks.formIntersection(rows.map(\.number)) }
     }
 
-    /// Moves the selection, which then stays on its message.
+    /// Moves the selection, and stops following new messages.
     package mutating func move(by step: Int) {
         follows = false
         cursor = max(0, min(cursor + step, rows.count - 1))

@@ -5,8 +5,8 @@ import WarrenManagementModel
 import WarrenMessagesModel
 import WarrenTerminal
 
-/// One message with its path, properties, headers and body, as lines of one width. They are made once, not for each
-/// frame.
+/// One message with its path, properties, headers and body, laid out as lines of a given width. The lines are cached,
+/// so that they are not rebuilt for each frame.
 package struct MessagePage: Sendable {
     /// The inputs from which the lines were made.
     package struct Source: Hashable, Sendable {
@@ -117,8 +117,8 @@ package struct MessagePage: Sendable {
         if body.isCut { add([("… only the first \(body.bytes.count.grouped) bytes are shown", .warning)]) }
     }
 
-    /// Wraps at any character and keeps all spaces, so that a text is shown as it was sent. Prose wraps between its
-    /// phrases.
+    /// Adds the phrases, wrapped at any character and with all their spaces, so that text is shown as it was sent. If
+    /// `isProse` is true, lines are broken between phrases where possible.
     private mutating func add(_ phrases: [Phrase], indent: Int = 0, isProse: Bool = true) {
         var line: [Phrase] = []
         var columns = 0

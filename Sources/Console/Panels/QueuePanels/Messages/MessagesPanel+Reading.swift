@@ -12,7 +12,7 @@ extension PanelContext {
     /// Whether the Messages panel shows one message instead of the list.
     var isMessageOpen: Bool { feed?.openAt != nil }
 
-    /// Replaces the reading and opens the Messages panel. The filter stays while the object is the same.
+    /// Replaces the reading and opens the Messages panel. The filter is kept if the same object is read again.
     func showReading(_ order: ReadOrder, _ ticket: Ticket) -> [PanelEffect] {
         let filter = feed?.order.target == order.target ? feed?.log.filter : nil
         let next = MessageFeed(order, ticket, filter: filter ?? MessageSelection(), at: now)
@@ -54,7 +54,8 @@ extension PanelContext {
         }
     }
 
-    /// Filters the messages. A stream is read again from where it began, because older matches may be forgotten.
+    /// Filters the messages. If older messages of a stream were already discarded, the stream is read again from the
+    /// first offset received, because they may match.
     func filterMessages(_ filter: MessageSelection, after before: MessageSelection? = nil) -> [PanelEffect] {
         guard let old = feed, filter != before ?? old.log.filter else { return [] }
         if let path = old.file { return search(path, from: old.order.target, only: filter) }
@@ -82,9 +83,9 @@ extension MessageFeed {
     }
 }
 
-/// Following a reading.
+/// Handling the events and key presses of a running reading.
 extension MessagesPanel {
-    /// Ends the reading if the change that was to begin it has failed.
+    /// Marks the reading as failed if the mutation that should have started it failed.
     static func fail(after result: Result<MutationResult, EndpointError>) -> [PanelEffect] {
         guard case .failure(let error) = result else { return [] }
         return [change { $0.feed?.phase = .failed(error.message) }]
@@ -134,21 +135,24 @@ extension MessagesPanel {
 
     /// Prepares what the panel draws, and asks for more messages if they fit.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
+        // Once the broker has answered, count the messages that exist only in files.
         if onlyInFiles == nil, let folder = state.copiesFolder, state.monitor.overview.value != nil, !state.isReplay {
             onlyInFiles = []
             return [.request(CountTaken(folder: folder))] + afterEvent(state)
         }
         guard var updated = feed else { return [] }
-        let isLookedAt = state.panel == .messages || updated.sendBack != nil
-        let busyAt: Duration =
+        // Held messages are put back after an idle time. Key presses count as activity while the messages are in use,
+        // and so does a running move.
+        let isInUse = state.panel == .messages || updated.sendBack != nil
+        let lastActiveAt: Duration =
             if state[QueuesPanel.self].move != nil {
                 state.now
-            } else if isLookedAt {
+            } else if isInUse {
                 state.inputAt
             } else {
                 .zero
             }
-        updated.touchedAt = max(updated.touchedAt, busyAt)
+        updated.touchedAt = max(updated.touchedAt, lastActiveAt)
         if updated.isHolding, state.now - updated.touchedAt >= MessageFeed.idleTime { return state.stopReading() }
         defer { feed = updated }
         if state.panel == .messages {
@@ -162,9 +166,9 @@ extension MessagesPanel {
             let last = max(0, (updated.page?.lines.count ?? 0) - layout.page.count)
             updated.openAt = updated.openAt.map { max(0, min($0, last)) }
         }
-        let asks = updated.phase == .running && !updated.isAsking && updated.log.hasRoom
-        if asks { updated.isAsking = true }
-        return (asks ? [.read(.more(updated.ticket))] : []) + updated.advanceSendBack(state)
+        let needsMore = updated.phase == .running && !updated.isAsking && updated.log.hasRoom
+        if needsMore { updated.isAsking = true }
+        return (needsMore ? [.read(.more(updated.ticket))] : []) + updated.advanceSendBack(state)
     }
 
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {

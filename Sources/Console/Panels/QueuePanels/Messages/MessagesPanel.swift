@@ -22,7 +22,7 @@ package struct MessagesPanel: BackgroundPanel {
 
     /// The reading that is shown.
     package var feed: MessageFeed?
-    /// The files whose messages exist nowhere else; nil until they were looked for.
+    /// The files whose messages exist nowhere else; nil until the console has looked for such files.
     var onlyInFiles: [(path: String, count: Int)]?
 
     package init() {}
@@ -45,7 +45,7 @@ package struct MessagesPanel: BackgroundPanel {
         MessagesPanelView.draw(state, &canvas)
     }
 
-    /// The queue, the exchange or the stream, once a message is selected.
+    /// The queue, exchange or stream that is being read; nil until a message is selected.
     package static func target(_ state: any PanelContext) -> ObjectRef? {
         state.feed.flatMap { $0.log.selected == nil ? nil : ObjectRef(.messages, $0.order.target) }
     }
@@ -152,6 +152,7 @@ extension Mutation {
             ],
             request: ticket,
             readBlastRadius: { endpoint, _ throws(EndpointError) in
+                // Called only to throw if the exchange cannot be tailed.
                 _ = try await TailPlan.read(order, at: endpoint)
                 return BlastRadius { _ in
                     [

@@ -8,7 +8,7 @@ import WarrenTerminal
 
 /// The boxes of the Messages panel.
 struct MessagesLayout {
-    /// The list: what has arrived, the column heads, the rows, and what the state means.
+    /// The box of the list. It contains the counts, the column headings, the rows, and an explanation of the state.
     let box: Rect
     let rows: Range<Int>
     let words: Rect
@@ -21,7 +21,7 @@ struct MessagesLayout {
 
     /// From this width on, the preview stands beside the list.
     private static let sideBySideColumns = 110
-    /// The rows between the tabs and the footer at 80×24. The list keeps at least this many rows above a preview.
+    /// The height of the panel on an 80×24 screen. The list keeps at least this many rows above a preview.
     private static let standardBody = ChromeLayout(Size(columns: 80, rows: 24)).panel.rows
 
     init(_ size: Size, groups groupCount: Int) {
@@ -99,7 +99,7 @@ enum MessagesPanelView {
         draw(feed.page?.lines[...] ?? [], in: TitledBox.inside(area), &canvas)
     }
 
-    /// The exchanges that have something to tail, the busiest first.
+    /// The exchanges that have received messages and can be tailed, the busiest first.
     private static func relatedObjects(_ monitor: MonitorState) -> RelatedObjects {
         let used = (monitor.exchanges.value?.items ?? []).filter {
             $0.publishIn != nil && TailPlan.refusal(of: $0) == nil
@@ -135,7 +135,7 @@ enum MessagesPanelView {
         }
         let table = Rect(column: 1, row: inside.row + 1, columns: layout.box.columns - 2, rows: layout.rows.count + 1)
         canvas.draw(in: table) { drawRows(feed, state, top: layout.top(of: feed.log), &$0) }
-        // Without messages there is room for a long reason.
+        // If the list is empty, the explanation uses its rows, so that a long error fits.
         feed.words(key: state.keyName(of:)).draw(in: feed.log.rows.isEmpty ? inside.below(2) : layout.words, &canvas)
     }
 
@@ -163,7 +163,7 @@ enum MessagesPanelView {
         return [place, age, task, why, from, size, key]
     }
 
-    /// Fills the canvas with the heads and the rows.
+    /// Draws the column headings and the rows.
     private static func drawRows(_ feed: MessageFeed, _ state: any PanelContext, top: Int, _ canvas: inout Canvas) {
         let log = feed.log
         let end = canvas.size.columns - 1
@@ -210,13 +210,13 @@ enum MessagesPanelView {
         ).drawBorder(in: area, &canvas)
         let top = RowWindow.top(previous: 0, selected: log.groupCursor, visible: rows, count: log.groups.count)
         canvas.draw(in: area.inset(columns: 1, rows: 1)) { canvas in
-            let meter = canvas.size.columns / 8
-            let figure = (log.groups.first?.count ?? 0).grouped.count
+            let meterWidth = canvas.size.columns / 8
+            let countWidth = (log.groups.first?.count ?? 0).grouped.count
             for (row, group) in log.groups.dropFirst(top).prefix(rows).enumerated() {
-                canvas.putMeter(Double(group.count) / Double(log.rows.count), column: 1, row: row, width: meter)
-                canvas.put(group.count.grouped, .text, endingAt: meter + 2 + figure, row: row)
-                let label = TextWidth.cutEnd(group.label.prefix(500), canvas.size.columns - meter - figure - 4)
-                canvas.put(label, .text, column: meter + 3 + figure, row: row)
+                canvas.putMeter(Double(group.count) / Double(log.rows.count), column: 1, row: row, width: meterWidth)
+                canvas.put(group.count.grouped, .text, endingAt: meterWidth + 2 + countWidth, row: row)
+                let label = TextWidth.cutEnd(group.label.prefix(500), canvas.size.columns - meterWidth - countWidth - 4)
+                canvas.put(label, .text, column: meterWidth + 3 + countWidth, row: row)
                 if feed.isInGroups, top + row == log.groupCursor { select(row, &canvas) }
             }
         }

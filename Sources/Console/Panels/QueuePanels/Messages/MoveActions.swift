@@ -31,8 +31,8 @@ extension Action {
 }
 
 extension Mutation {
-    /// Moves, copies, saves, restores or drops messages in the background. `holder` is the reading that holds the
-    /// listed ones, and `summary` the first sentence of its confirmation.
+    /// Moves, copies, saves, restores or drops messages in the background. `holder` identifies the reading that holds
+    /// the order's messages unacked. `summary` is the first sentence of the confirmation.
     package static func move(_ order: MoveOrder, heldBy holder: Ticket? = nil, summary: String? = nil) -> Mutation {
         let (verb, inProgress) = order.verbs
         return Mutation(
@@ -45,7 +45,7 @@ extension Mutation {
             refusal: { state in Precondition.noRunningMove.refusal(state).map { "move: \($0)" } },
             willStart: { state in
                 let move = MoveUnderWay(order: order, startedAt: state.now)
-                // The progress has a line of its own.
+                // Clear the status line, because the progress is shown on a line of its own.
                 return [QueuesPanel.change { $0.move = move }, .status(nil)]
             },
             perform: { context throws(EndpointError) in .moved(try await context.move(order, heldBy: holder), by: order)

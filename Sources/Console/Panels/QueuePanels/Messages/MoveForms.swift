@@ -81,7 +81,7 @@ extension Form {
         }.about(summary)
     }
 
-    /// The switch with which the user declines a safety copy; none if no copy may be kept.
+    /// The switch that turns the safety copy off; empty if copies are not allowed.
     static func safetyField(_ copies: String?) -> [Field] {
         let hint = "Saves any message that this action could make the broker drop."
         return copies == nil ? [] : [.flag(.safetyCopy, true).hint(hint)]
@@ -115,7 +115,7 @@ extension Form {
         ]
     }
 
-    /// The target of the first two fields. It must not be the queue `source`.
+    /// Parses the target from the form's fields. It must not be the queue `source`.
     private static func target(_ fields: [Field], from source: QueueID?) throws(Problem) -> MoveOrder.Target {
         let to = fields[.target].text
         try check(key: to, field: .target)

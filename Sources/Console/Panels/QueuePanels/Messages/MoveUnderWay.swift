@@ -8,7 +8,7 @@ package struct MoveUnderWay: Hashable, Sendable {
     package var order: MoveOrder
     let startedAt: Duration
     package var tally = MoveTally()
-    /// Whether it was told to stop.
+    /// Whether the user has asked to stop the move.
     package var isStopping = false
 
     /// Its progress as text, for the line that every panel shows. `stopKey` is nil while the console shows another

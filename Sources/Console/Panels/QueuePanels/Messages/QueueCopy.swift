@@ -49,7 +49,8 @@ package struct QueueCopy: Hashable, Sendable {
         }
     }
 
-    /// A move into the file that is described like the purge or deletion that it replaces.
+    /// Makes a mutation that moves the messages into the file, but is presented like `plain`, the purge or deletion
+    /// that it replaces.
     private func mutation(inPlaceOf plain: Mutation, perform: @escaping Mutation.Work) -> Mutation {
         let move = Mutation.move(order)
         return Mutation(
@@ -122,28 +123,30 @@ package struct QueueCopy: Hashable, Sendable {
     {
         let endpoint = context.endpoint
         let start = ContinuousClock.now
-        let lag = try await endpoint.capabilities().statisticsInterval
+        let statisticsLag = try await endpoint.capabilities().statisticsInterval
         var emptySince: ContinuousClock.Instant?
-        // A consumer may get a message at any moment, and no count would show it in time.
-        let used = "it has a consumer"
-        if tally.consumers > 0 { return used }
+        // Never delete a queue that has consumers: one may take a message at any moment, and the counts would show that
+        // too late.
+        let consumerRefusal = "it has a consumer"
+        if tally.consumers > 0 { return consumerRefusal }
         while true {
             let found = try await endpoint.listedQueue(queue, withStatistics: false)
             let isClassic = found.type == nil || found.type == .classic
             emptySince = found.messages == 0 ? emptySince ?? .now : nil
-            // The counts of a quorum queue are statistics: a zero may be from before the last messages came.
-            if let emptySince, isClassic || .now - emptySince >= lag {
-                // A quorum queue has no `if-empty`, so the queue itself is asked once more.
+            // A quorum queue's counts lag, so a zero may predate the latest messages. Trust it only after a full
+            // statistics interval.
+            if let emptySince, isClassic || .now - emptySince >= statisticsLag {
+                // A quorum queue does not support `if-empty`, so run the move once more to check that it is empty.
                 let late = try await context.move(order)
                 tally.moved += late.moved
                 if late.moved > 0 || late.problem != nil { return late.problem ?? "messages keep arriving" }
-                if late.consumers > 0 { return used }
+                if late.consumers > 0 { return consumerRefusal }
                 guard !Task.isCancelled else { throw .cancelled }
                 try await endpoint.deleteQueue(
                     vhost: queue.vhost, name: queue.name, ifEmpty: isClassic, ifUnused: isClassic)
                 return nil
             }
-            let timeout = isClassic ? lag / 2 : min(Self.statisticsTimeout, lag * 3)
+            let timeout = isClassic ? statisticsLag / 2 : min(Self.statisticsTimeout, statisticsLag * 3)
             if emptySince == nil, .now - start > timeout {
                 return found.messages.map { "it still has \(Figures.messages($0)), unacked or new" }
                     ?? "its count is not known"
@@ -154,8 +157,8 @@ package struct QueueCopy: Hashable, Sendable {
 }
 
 extension Mutation {
-    /// Adjusts a change with a copy to its outcome. The queue may not have been deleted, and there may be nothing to
-    /// restore.
+    /// Adjusts a purge or deletion that kept a copy to what actually happened: the queue may not have been deleted, and
+    /// there may be no messages to restore.
     package func ended(with tally: MoveTally) -> Mutation {
         var ended = self
         if tally.problem != nil, let restore = undo?.steps.last {

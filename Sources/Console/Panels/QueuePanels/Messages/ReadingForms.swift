@@ -50,7 +50,7 @@ extension StreamStart {
     fileprivate static let forms =
         "first, last, next, an offset (1200), an age (90s, 15m, 2h, 7d) or a local time (2026-03-14 09:30)"
 
-    /// Reads one of the ``forms``; nil for another text. A time is `utcOffset` ahead of UTC.
+    /// Parses one of the ``forms``; nil for any other text. A time is local time, which is `utcOffset` ahead of UTC.
     init?(_ text: String, utcOffset: Duration) {
         let text = text.split(separator: " ").joined(separator: "T")
         let units: [Character: Int] = ["s": 1, "m": 60, "h": 3_600, "d": 86_400]
@@ -61,6 +61,7 @@ extension StreamStart {
         } else if let unit = text.last.flatMap({ units[$0] }), let count = UInt32(text.dropLast()) {
             self = .ago(Int(count) * unit)
         } else {
+            // Complete a partial date or time to the 20 characters of an ISO 8601 timestamp.
             let whole = text + "T00:00:00Z".suffix(max(1, 20 - text.count))
             // The parser accepts the 31st of February, so check that the date formats to the same text.
             guard let date = try? Date(whole, strategy: .iso8601), date.formatted(.iso8601) == whole else { return nil }

@@ -3,8 +3,9 @@ import WarrenManagementModel
 package import WarrenMessagesModel
 import WarrenPanelKit
 
-/// Sending back from the list of queues. Only the messages themselves say where they go, so they are read and held
-/// first, and the confirmation then lists their destinations.
+/// The state of sending a queue's failed messages back to their origin, when started from the list of queues. Each
+/// message names its own origin, so the messages are read and held first, and the confirmation then lists their
+/// destinations.
 package struct SendBack: Sendable {
     /// The user's order, with the whole queue as its source.
     package let order: MoveOrder
@@ -21,7 +22,7 @@ extension MessageFeed {
         var order = sendBack.order.listing(log.rows.map(\.message), waiting: hold?.waiting ?? 0)
         if !sendBack.isAsked, !order.listed.isEmpty || order.remainder > 0 {
             self.sendBack?.isAsked = true
-            // If putting the messages back could lose some, the user has already confirmed before they were read.
+            // If requeueing could lose messages, the user confirmed before they were read, so do not ask again.
             order.isReviewed = hold?.isHarmedByReturn != true
             let move = Mutation.move(order, heldBy: ticket)
             return [order.isReviewed ? .confirm(move) : .send(move)]

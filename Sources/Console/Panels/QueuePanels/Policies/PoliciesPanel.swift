@@ -33,7 +33,8 @@ package struct PoliciesPanel: ListPanel {
         }
     }
 
-    /// The figures of the queues under a policy and of those under none, if all queues are loaded.
+    /// Tables of the queues that the policy applies to and of the queues without any policy. Empty unless all queues
+    /// are loaded.
     package static func relatedObjects(_ ref: ObjectRef, _ state: any PanelContext) -> RelatedObjects {
         let monitor = state.monitor
         var relatedObjects = RelatedObjects()

@@ -4,7 +4,7 @@ import WarrenPattern
 /// Why a policy does not apply to a queue whose name it matches. Only one policy and one operator policy apply to a
 /// queue, and the broker reports no other.
 enum PolicyMiss: Hashable {
-    /// Queues of this type lack one of its settings, so none of its settings applies.
+    /// Queues of this type do not support one of the policy's settings, so the whole policy is not applied.
     case unsupported(setting: String, type: QueueType)
     /// Another policy has the same priority. RabbitMQ does not define which of them wins.
     case tied(with: String)

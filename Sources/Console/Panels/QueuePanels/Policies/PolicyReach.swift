@@ -1,9 +1,9 @@
 import WarrenManagementModel
 
-/// The effect of a policy that is to be cleared, as it was read for the confirmation.
+/// The queues that a policy applies to, read for the confirmation before the policy is cleared.
 struct PolicyReach: Hashable, Sendable {
     let policy: PolicyInfo
-    /// The names of the queues to which it applies, of those that were read.
+    /// The names of the queues that the policy applies to. Only the queues that were read are included.
     let queues: [String]
     /// How many queues were read, and how many there are in its vhost.
     let read: Int

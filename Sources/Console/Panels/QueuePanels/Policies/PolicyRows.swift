@@ -10,7 +10,8 @@ import WarrenPattern
 struct ListedPolicy: Sendable {
     package let info: PolicyInfo
     let queueCount: Int?
-    /// Whether the policy unexpectedly does not apply to a queue that it matches, or could not be checked.
+    /// Whether the row gets a "!": the policy matches a queue but unexpectedly does not apply to it, or its pattern
+    /// could not be checked.
     let isMarked: Bool
 }
 
@@ -34,7 +35,8 @@ enum PolicyRows {
         .text("DEFINITION", 40, 4, "its settings", \.info.settings).styled(.dim).id("definition"),
     ]
 
-    /// Above this product of policies and queues, only the detail of a policy matches its pattern against all names.
+    /// If policies × queues exceeds this, the list does not match patterns against queue names. The detail view of a
+    /// policy still does.
     private static let maxMatches = 20_000
 
     static func rows(_ policies: [PolicyInfo], _ monitor: MonitorState) -> [Row<ListedPolicy>] {
@@ -83,8 +85,9 @@ extension PolicyInfo {
         queue.vhost.exact == vhost.exact && (isOperator ? queue.operatorPolicy : queue.policy).exact == name.exact
     }
 
-    /// The number of queues to which it applies. Nil if that is unknown: there are too many queues, or the broker's
-    /// list does not name operator policies (RabbitMQ before 4.3, whose list has no effective definition either).
+    /// The number of queues that the policy applies to. Nil if there are too many queues to load, or if this is an
+    /// operator policy and the broker's queue list does not report those. That is the case before RabbitMQ 4.3, and is
+    /// recognised by the missing effective policy definitions.
     package func count(in queues: Page<QueueInfo>?) -> Int? {
         guard let queues, queues.isWhole else { return nil }
         if isOperator, !queues.items.isEmpty, queues.items.allSatisfy({ $0.effectivePolicyDefinition == nil }) {

@@ -2,7 +2,7 @@ package import WarrenDiagnosis
 package import WarrenManagementModel
 import WarrenMonitor
 
-/// A cluster as it was read for the confirmation of a fault or of rebalancing leaders.
+/// The state of a cluster, read for the confirmation before a fault is injected or leaders are rebalanced.
 package struct ClusterSnapshot: Hashable, Sendable {
     /// Maximum number of queues read: a page of the largest size.
     static let queueLimit = EndpointCapabilities.largestPage
@@ -20,7 +20,8 @@ package struct ClusterSnapshot: Hashable, Sendable {
         _ endpoint: any Inspecting, for fault: Fault? = nil
     ) async throws(EndpointError) -> ClusterSnapshot {
         var faults: FaultState?
-        // A remote endpoint can request faults, but only the capabilities tell whether its broker supports them.
+        // Conforming to `FaultInjecting` is not enough, because a remote endpoint does so even if its broker cannot
+        // inject faults.
         if try await endpoint.capabilities().injectsFaults {
             faults = try await (endpoint as? any FaultInjecting)?.faults()
         }
@@ -30,7 +31,8 @@ package struct ClusterSnapshot: Hashable, Sendable {
             if faults == nil { nodes = try await endpoint.nodes().map { ClusterNode(name: $0.name, state: $0.state) } }
             page = try await endpoint.queues(QueuePageRequest(pageSize: queueLimit))
         } catch {
-            // A cluster in which no node serves may list nothing, and its nodes must still be restarted.
+            // If no node is serving, listing the queues may fail. Ignore that, so that the user can still restart the
+            // nodes.
             guard faults != nil, !nodes.contains(where: \.isServing) else { throw error }
         }
         let reading = ClusterSnapshot(

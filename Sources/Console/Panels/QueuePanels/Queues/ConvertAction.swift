@@ -26,7 +26,8 @@ extension Precondition {
 }
 
 extension QueueCheck {
-    /// An interrupted conversion is continued from its temporary queue, or from the classic one.
+    /// Whether a queue can be converted. The temporary queue of a conversion passes too, so that an interrupted
+    /// conversion can be resumed from it.
     fileprivate static let convertible = QueueCheck { queue, _ in
         ConversionNames.isTemporary(queue.id) ? nil : queue.obstacleToConversion
     }

@@ -7,14 +7,16 @@ package import WarrenPanelKit
 import WarrenPattern
 import WarrenTerminal
 
-/// What the list says about its figures when it is made from the counts of all queues.
+/// The notes that the queue list shows when it is built from the message counts of all queues, instead of from their
+/// full statistics.
 extension CountedQueues {
-    /// From this width on, the border of the list has room for reasons.
+    /// From this width on, the border of the list has room for a long node name.
     private static let wide = 140
     /// Figures that are older than this many polling intervals are shown as a warning.
     private static let intervalsUntilOld = 3
 
-    /// The nodes that give no metrics, and the age of the figures on the screen. The header has the age of the counts.
+    /// Notes on the nodes that report no metrics, and on the age of the visible rows' statistics. The age of the counts
+    /// is shown in the header instead.
     package func summary(_ state: any PanelContext) -> [(String, ThemeRole)] {
         var parts: [(String, ThemeRole)] = []
         if let first = counts.missing.first {
@@ -35,7 +37,7 @@ extension CountedQueues {
         return parts
     }
 
-    /// Why Prometheus does not give all counts, and what follows from that; nil if it does.
+    /// Explains why Prometheus does not provide all counts, and the consequence; nil if it provides them all.
     var shortfall: String? {
         if case .management(let reason) = counts.source {
             return "The sort order is refreshed less often without Prometheus (\(reason))."

@@ -7,7 +7,7 @@ import WarrenTerminal
 
 /// The consumers of a queue that are links of AMQP 1.0 clients. They have credit instead of a prefetch, and no channel.
 enum LinkConsumers {
-    /// The table of the other consumers, if there are any, and then a table of the links.
+    /// Returns the table of ordinary consumers, if there are any, followed by a table of the links.
     static func lines(
         _ consumers: [ConsumerInfo], _ links: QueueLinks?, others: ([ConsumerInfo]) -> [ObjectDetail.Line]
     ) -> [ObjectDetail.Line] {

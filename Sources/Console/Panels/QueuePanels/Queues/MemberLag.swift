@@ -2,15 +2,15 @@ import WarrenManagementModel
 
 /// A member of a quorum queue that does not keep up with the leader.
 struct MemberLag: Hashable, Sendable {
-    /// A member lags if it is at least this many entries behind. The broker asks the members one after another, so
-    /// under load their logs always differ a little.
+    /// A member lags if it is at least this many entries behind. Smaller gaps are normal under load, because the broker
+    /// queries the members one after another.
     static let leastEntries = 1_000
 
     let node: String
     /// How many committed entries it has not written; nil if it does not report its log.
     let entries: Int?
 
-    /// The members that lag, those without a report first.
+    /// The members that lag: first those that do not answer, then those that are furthest behind.
     static func all(_ replicas: [ReplicaStatus]) -> [MemberLag] {
         guard let commit = replicas.first(where: { $0.state == "leader" })?.commitIndex else { return [] }
         return replicas.compactMap { replica in
@@ -30,9 +30,9 @@ struct MemberLag: Hashable, Sendable {
     /// Describes the lagging members, and what they mean for confirms in a queue of `members` members.
     static func sentence(_ lags: [MemberLag], members: Int) -> String {
         let majority = members / 2 + 1
-        let spare = members - lags.count - majority
+        let tolerableFailures = members - lags.count - majority
         let outlook =
-            switch spare {
+            switch tolerableFailures {
             case ..<0: "Confirms wait until a majority has caught up."
             case 0: "If one more member fails, confirms stop."
             default: "A majority keeps up."

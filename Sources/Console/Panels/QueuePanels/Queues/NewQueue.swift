@@ -50,8 +50,8 @@ private struct NewQueue {
                 arguments["x-dead-letter-strategy"] = "at-least-once"
                 arguments["x-overflow"] = "reject-publish"
             }
-            // A dead letter keeps its delivery count, so RabbitMQ 4's default limit would drop it when it is first
-            // browsed.
+            // Lift the dead-letter queue's delivery limit. A dead letter keeps its delivery count, so RabbitMQ 4's
+            // default limit would drop it the first time that it is browsed.
             let noLimit: [String: JSONValue] =
                 type == .quorum && isRabbitMQ
                 ? ["x-delivery-limit": .integer(QueueBehaviour.unreachableDeliveryLimit)] : [:]
@@ -90,7 +90,8 @@ private struct NewQueue {
             logged: plain.logged.merging(["dead_letter_queue": .string(dead.name)]) { $1 }, request: settings,
             readBlastRadius: plain.readBlastRadius,
             perform: { [id] context throws(EndpointError) in
-                // The arguments of a queue cannot change, so nothing is created for one that exists.
+                // A queue's arguments cannot be changed, so if the queue exists, do not create its dead-letter queue
+                // either.
                 guard try await context.endpoint.existingQueue(id) == nil else {
                     throw .notBegun(
                         "the declaration",
@@ -109,9 +110,10 @@ extension Form {
     static func declareQueue(
         vhost: String, among vhosts: [VhostInfo] = [], endpoint: EndpointCapabilities?, at now: Duration
     ) -> Form {
-        // Most clients declare classic queues without a type, and most brokers refuse that if the queue was declared
-        // with one (406). RabbitMQ adds the vhost's default type to such declarations, so there the type must be named.
-        // In RabbitMQ 4 every vhost has one, even if the broker does not report it.
+        // Decide whether a classic queue is declared with an explicit type. Most clients give no type, and most brokers
+        // refuse their declaration (406) if the queue was created with one. But if the vhost has a default queue type,
+        // RabbitMQ applies it to a declaration without a type, so "classic" must be explicit. In RabbitMQ 4 every vhost
+        // has a default type, even if the broker does not report it.
         let isRabbitMQ4 = endpoint?.product == .rabbitMQ && endpoint?.isAtLeast(4, 0) == true
         let withDefaultType = vhosts.filter { $0.defaultQueueType != nil }.map(\.name)
         @Sendable func queue(_ fields: [Field]) throws(Problem) -> NewQueue {
@@ -155,7 +157,7 @@ package struct QueueOrder: Sendable {
 }
 
 extension PanelContext {
-    /// Fills in the form that declares a queue. Returns its change, and what the form says about it.
+    /// Fills in and submits the form that declares a queue. Returns the resulting mutation and the form's summary.
     ///
     /// - Throws: What the form would show as its error.
     package func declaration(of order: QueueOrder) throws(Form.Problem) -> (Mutation, summary: [String]) {

@@ -2,36 +2,37 @@ import WarrenConsoleKit
 import WarrenPanelKit
 import WarrenTerminal
 
-/// The boxes of all parts of a queue's detail, on a screen that has room for them together. Each part gets its whole
-/// width, so that a large screen cuts nothing that a small one shows.
+/// Lays out all panes of a queue's detail at once, if the screen has room for them. Each pane gets the full width that
+/// it needs, so that a large screen never truncates text that a small one shows.
 struct PaneGrid {
-    /// The rows of a part's box on a screen of 80×24. In the grid, a part gets at least this many if it needs them.
+    /// The height of a pane's box on an 80×24 screen. In the grid, a pane gets at least this many rows if it needs
+    /// them.
     private static let leastRows = 9
 
-    /// The box of each part. The first band begins at row 0.
+    /// The box of each pane. The top boxes begin at row 0.
     private(set) var areas: [QueuePane: Rect] = [:]
-    /// The rows of all bands.
+    /// The total height of the grid.
     private(set) var rows = 0
 
-    /// Nil if the size is too small for all parts.
+    /// Fails if `size` is too small for all panes.
     init?(_ state: any PanelContext, in size: Size) {
         guard size.rows > Self.leastRows else { return nil }
         let bands = Self.bands(state, width: size.columns)
         var heights = bands.map { min($0.rows, Self.leastRows) }
-        var spare = size.rows - heights.reduce(0, +)
-        guard spare >= 0 else { return nil }
-        // The remaining rows go to the bands that are cut, in turn.
-        while spare > 0,
+        var spareRows = size.rows - heights.reduce(0, +)
+        guard spareRows >= 0 else { return nil }
+        // Hand out the remaining rows one at a time, each to the shortest band that is still truncated.
+        while spareRows > 0,
             let place = bands.indices.filter({ heights[$0] < bands[$0].rows }).min(by: { heights[$0] < heights[$1] })
         {
             heights[place] += 1
-            spare -= 1
+            spareRows -= 1
         }
         for (band, height) in zip(bands, heights) {
-            let spare = Rect(column: 0, row: 0, columns: size.columns - band.width, rows: 0)
+            let spareWidth = Rect(column: 0, row: 0, columns: size.columns - band.width, rows: 0)
             var column = 0
-            for (place, (pane, own)) in band.panes.enumerated() {
-                let width = own + spare.share(place, of: band.panes.count).columns
+            for (place, (pane, neededWidth)) in band.panes.enumerated() {
+                let width = neededWidth + spareWidth.share(place, of: band.panes.count).columns
                 areas[pane] = Rect(column: column, row: rows, columns: width, rows: height)
                 column += width
             }
@@ -39,7 +40,7 @@ struct PaneGrid {
         }
     }
 
-    /// Parts that stand side by side.
+    /// A row of panes that stand side by side.
     private struct Band {
         var panes: [(pane: QueuePane, width: Int)] = []
         /// The rows of its tallest box.
@@ -48,14 +49,14 @@ struct PaneGrid {
         var width: Int { panes.reduce(0) { $0 + $1.width } }
     }
 
-    /// The parts in their order, as many in a band as fit.
+    /// Packs the panes into bands in order, with as many in each band as fit.
     private static func bands(_ state: any PanelContext, width: Int) -> [Band] {
         var bands: [Band] = []
         for pane in QueuePane.allCases {
             let lines = pane.detail(state).lines
-            let own = min(width, 4 + lines.reduce(TextWidth.of(pane.title(state)) + 2) { max($0, $1.width) })
-            var band = bands.last.map { $0.width + own <= width } == true ? bands.removeLast() : Band()
-            band.panes.append((pane, own))
+            let neededWidth = min(width, 4 + lines.reduce(TextWidth.of(pane.title(state)) + 2) { max($0, $1.width) })
+            var band = bands.last.map { $0.width + neededWidth <= width } == true ? bands.removeLast() : Band()
+            band.panes.append((pane, neededWidth))
             band.rows = max(band.rows, lines.count + 2)
             bands.append(band)
         }

@@ -85,8 +85,8 @@ extension PanelContext {
         let leftOut = all.first { refusal($0) != nil }
         let ready = marked.reduce(0) { $0.addingReportingOverflow($1.messagesReady ?? 0).partialValue }
         let unacked = marked.reduce(0) { $0.addingReportingOverflow($1.messagesUnacknowledged ?? 0).partialValue }
-        let unknown = marked.count { both($0.messagesReady, $0.messagesUnacknowledged) == nil }
-        func figure(_ count: Int) -> String { (unknown > 0 ? "at least " : "") + count.grouped }
+        let uncountedQueues = marked.count { both($0.messagesReady, $0.messagesUnacknowledged) == nil }
+        func figure(_ count: Int) -> String { (uncountedQueues > 0 ? "at least " : "") + count.grouped }
         func words(_ count: Int) -> String { count.counting("queue") }
         let count = words(marked.count)
         let loss =
@@ -105,8 +105,8 @@ extension PanelContext {
         let unchecked = marked.count { monitor.hasOnlyCounts(of: $0.id) }
         let hasManyMessages = ready &+ unacked &+ held > BlastRadius.typedNameLimit
         let typingReason: String? =
-            if unknown > 0 {
-                "No message count for \(words(unknown))"
+            if uncountedQueues > 0 {
+                "No message count for \(words(uncountedQueues))"
             } else if hasManyMessages {
                 "Many messages"
             } else if unchecked > 0 {

@@ -7,7 +7,7 @@ package import WarrenPanelKit
 package enum QueueCharts {
     package static func all(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] {
         let points = monitor.history.queue(ref.id)
-        // A point that has only counts says nothing of the rates.
+        // Leave the points that have only message counts out of the rate chart.
         let rated = points.filter { !$0.hasOnlyCounts }
         return [
             TimeChart(
@@ -24,8 +24,8 @@ package enum QueueCharts {
 }
 
 extension QueuePoint {
-    /// Reads one of the rates. RabbitMQ leaves out the rate of an event that never happened, so a missing rate is 0 if
-    /// others are there.
+    /// Reads one of the rates. RabbitMQ omits the rate of an event that never happened, so a missing rate counts as 0
+    /// if any other rate is reported.
     fileprivate func rate(_ path: KeyPath<QueuePoint, Double?>) -> Double? {
         self[keyPath: path] ?? (publish == nil && deliver == nil && ack == nil ? nil : 0)
     }

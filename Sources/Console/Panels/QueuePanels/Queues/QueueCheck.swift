@@ -8,8 +8,8 @@ struct QueueCheck: Sendable {
     /// Why a queue does not meet it; nil if it does.
     let refusal: @Sendable (QueueInfo, any PanelContext) -> String?
 
-    /// The condition for the marked queues, or else for the selected one. One marked queue that meets it is enough: the
-    /// others are left out.
+    /// This check as a precondition on the marked queues, or on the selected queue if none are marked. It is enough
+    /// that one marked queue passes, because the action skips the others.
     var need: Precondition {
         Precondition { state in
             let queues = state.actsOnMarks ? state.markedRows.compactMap(\.queue) : state.knownQueue.map { [$0] } ?? []

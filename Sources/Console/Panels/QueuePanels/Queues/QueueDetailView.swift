@@ -11,7 +11,7 @@ enum QueueDetailView {
         let summary: Rect
         let charts: Rect
         let panes: Rect
-        /// Nil if the parts share one box.
+        /// The layout of the panes; nil if they share one box as tabs.
         let grid: PaneGrid?
         let words: RowDescription
 
@@ -108,12 +108,13 @@ enum QueueDetailView {
 
     // MARK: Panes
 
-    /// How many lines of the open part are on the screen.
+    /// How many lines of the active pane are on the screen.
     static func paneRows(_ state: any PanelContext) -> Int {
         max(1, (state.targetRow.map { Layout($0, state).box(of: state.queuePane).rows } ?? 0) - 2)
     }
 
-    /// Draws the box that the parts share, with their titles in its border. A narrow box names only the open part.
+    /// Draws the box that the panes share, with their titles as tabs in its border. A narrow box shows only the title
+    /// of the active pane.
     private static func drawTabs(_ state: any PanelContext, in area: Rect, _ canvas: inout Canvas) {
         let hint = state.isSnapshot ? nil : "\(state.keyName(of: .nextPane)): next section"
         TitledBox("", note: hint, isFocused: true).drawBorder(in: area, &canvas)

@@ -22,8 +22,7 @@ struct QueueFamily: Sendable {
         name.split { ".-_:".contains($0) }.dropFirst().contains(where: retryWords.contains)
     }
 
-    /// Folds each queue whose name is that of another, followed by a word such as `.retry` or `.dlq`, into that other's
-    /// row.
+    /// Folds queues such as `orders.retry` and `orders.dlq` into the row of `orders`, if that queue is listed.
     static func fold(_ rows: [Row<QueueRow>], _ context: QueueContext) -> [Row<QueueRow>] {
         let listed = Set(rows.map(\.item.id))
         var families: [QueueID: QueueFamily] = [:]
@@ -54,7 +53,7 @@ struct QueueFamily: Sendable {
 }
 
 extension Column<QueueRow> {
-    /// The ready messages of some of the folded queues.
+    /// A column with the total ready messages of the folded queues that `members` returns.
     static func folded(_ title: String, _ meaning: String, _ members: @escaping Read<[QueueRow]?>) -> Self {
         let ready: Read<Int?> = { row in
             members(row).flatMap {

@@ -81,7 +81,7 @@ struct QueueMembers {
 
     private func link(_ node: String) -> ObjectDetail.Link { ObjectDetail.Link(opens: .node(node)) }
 
-    /// A log index with all its digits, up to nine, so that members can be compared.
+    /// Formats a log index without abbreviation, up to nine digits, so that members can be compared.
     private static func whole(_ index: Int) -> String {
         index.magnitude < 1_000_000_000 ? "\(index)" : Figures.count(index)
     }

@@ -6,11 +6,11 @@ package import WarrenPanelKit
 import WarrenTerminal
 import WarrenTopology
 
-/// Where the messages of a queue are, and the rules by which a quorum queue delivers them again: a part of its detail.
+/// The pane of a queue's detail that counts its messages by state, and shows a quorum queue's redelivery rules.
 struct QueueMessages {
     private(set) var lines: [ObjectDetail.Line] = []
 
-    /// A small screen has room for four lines, so the figures that the top of the detail lacks come first.
+    /// A small screen shows only four lines, so the figures that are not already in the queue's summary come first.
     init(_ queue: QueueInfo, _ endpoint: EndpointCapabilities?) {
         // LavinMQ accepts the type "quorum", and otherwise ignores it.
         if queue.type == .quorum, endpoint?.product != .lavinMQ {
@@ -48,8 +48,9 @@ struct QueueMessages {
         return "\(limit.grouped) retries, then the message is \(end)"
     }
 
-    /// "all (min: 1000ms, max: 30000ms)" in words; any other text as it is. The delay is the minimum times the
-    /// message's delivery count, up to the maximum.
+    /// Turns a delayed-retry setting such as "all (min: 1000ms, max: 30000ms)" into plain words. Text in any other
+    /// format is returned unchanged. The broker delays a message by the minimum times its delivery count, up to the
+    /// maximum.
     private static func words(retry: String) -> String {
         if retry == "disabled" { return "off" }
         guard let match = retry.wholeMatch(of: /(\w+) \(min: (\d+)ms, max: (\d+)ms\)/),
@@ -72,8 +73,8 @@ struct QueueMessages {
 }
 
 extension QueueInfo {
-    /// The messages that are neither ready nor unacknowledged: delayed ones and dead letters of a quorum queue. Every
-    /// list has the three figures that this needs.
+    /// The number of messages that are neither ready nor unacked: a quorum queue's delayed messages and dead letters.
+    /// It is computed from the total, ready and unacked counts, because every queue listing has those.
     var heldBack: Int {
         guard self.type == .quorum || self.type == nil, let all = self.messages, let ready = self.messagesReady,
             let unacked = self.messagesUnacknowledged
@@ -81,7 +82,7 @@ extension QueueInfo {
         return [ready, unacked].reduce(max(0, all)) { max(0, $0 - max(0, $1)) }
     }
 
-    /// The figures of those messages for the line above the charts; none that are 0.
+    /// The counts of delayed messages and dead letters for the line above the charts. Counts of 0 are omitted.
     var heldBackFigures: [(String, String)] {
         [("delayed", self.messagesDelayed), ("dead letters", self.messagesDeadLettered)].filter { $0.1 ?? 0 > 0 }
             .map { ($0.0, Figures.count($0.1)) }
@@ -116,8 +117,8 @@ extension QueueInfo {
 }
 
 extension BlastRadius {
-    /// The sentence for messages that a purge or a deletion destroys although they are not ready; none without any.
-    /// A purge deletes dead letters on RabbitMQ 4.3.6, but not on 3.10.8.
+    /// Warns that a purge or deletion also destroys delayed messages and dead letters; empty if `count` is 0. For a
+    /// purge it says "may", because RabbitMQ 4.3.6 purges dead letters but 3.10.8 does not.
     package static func sentences(heldBack count: Int, isPurge: Bool = false) -> [String] {
         let verb = isPurge ? "May also delete" : "Also deleted"
         return count > 0 ? ["\(verb): \(Figures.messages(count)) delayed for a retry or kept as dead letters."] : []

@@ -22,8 +22,8 @@ extension Mutation {
             }, evidence: .queue(id, exists: true), creates: .queue(id))
     }
 
-    /// Declares a deleted queue, unless it has been declared again. Deleting a queue is the only way to change its
-    /// arguments.
+    /// Declares a deleted queue again, unless it already exists. It may have been recreated on purpose with other
+    /// arguments, because deleting a queue is the only way to change them.
     fileprivate static func restoreQueue(_ id: QueueID, _ settings: QueueSettings) -> Mutation {
         var restore = declareQueue(id, settings)
         restore.perform = { [declare = restore.perform] context throws(EndpointError) in
@@ -60,7 +60,7 @@ extension Mutation {
             logged: ["if_empty": .bool(ifEmpty), "if_unused": .bool(ifUnused)],
             readBlastRadius: { endpoint, effects throws(EndpointError) in
                 let queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
-                // The list on the screen may lack this field.
+                // Check the protection again here, because the queue list may not include that field.
                 if let reason = queue.protection { throw .notBegun("the deletion", reason: reason) }
                 return .deleting(queue, effects: effects)
             },
@@ -124,8 +124,8 @@ extension BlastRadius {
 extension Undo {
     /// Declares a deleted queue again, then the exchanges and bindings that went with it.
     static func declaring(_ queue: QueueInfo, bindings: [BindingInfo], exchanges: [ExchangeInfo] = []) -> Undo {
-        // If a classic queue was declared without a type, it must be declared so again: otherwise the broker refuses
-        // the declarations of its clients (406).
+        // Add no type for a classic queue. If it was first declared without one, the broker would otherwise refuse its
+        // clients' declarations (406).
         let settings = QueueSettings(
             durable: queue.durable ?? true, autoDelete: queue.autoDelete ?? false,
             type: queue.type == .classic ? nil : queue.type, arguments: queue.arguments)

@@ -8,8 +8,8 @@ import WarrenPanelKit
 package struct QueueOutlook: Sendable {
     /// The change of the ready messages per second over the last minute; nil until enough samples are there.
     let net: Double?
-    /// Seconds until the queue is empty, or with a positive ``net`` reaches its length limit. Nil without a steady
-    /// trend.
+    /// The seconds until the queue is empty or, if ``net`` is positive, until it reaches its length limit. Nil without
+    /// a steady trend.
     private(set) var seconds: Double?
     /// Whether the backlog has changed in one direction all the time.
     private(set) var isSteady = false
@@ -20,7 +20,8 @@ package struct QueueOutlook: Sendable {
         let trend = row.backlogTrend
         net = trend?.rate
         guard let trend, trend.isSteady else { return }
-        // A stream keeps what was read, and delayed messages come back.
+        // Make no forecast for a stream, which keeps messages after they are read, or for a queue whose messages are
+        // delayed and come back.
         guard !row.queue.isStream, row.queue.heldBack == 0, row.purpose != .delay else { return }
         isSteady = true
         seconds = trend.secondsLeft
@@ -38,7 +39,8 @@ package struct QueueOutlook: Sendable {
         return "\(isGrowing ? "full" : "empty") in \(Figures.wholeAge(.seconds(seconds)))"
     }
 
-    /// Sorts the queues that are full first, then those that fill soonest, then those that take longest to drain.
+    /// The sort key for the outlook. Full queues rank highest, then those that fill soonest, then those that take
+    /// longest to drain.
     var urgency: Double? {
         if isFull { return 3 * Headroom.horizon }
         guard let seconds else { return nil }

@@ -3,8 +3,9 @@ package import WarrenManagementModel
 import WarrenMonitor
 import WarrenPanelKit
 
-/// Lets the broker sort and filter the queues, because there may be too many to load. The broker sends one page.
-/// If there are many queues, the monitor makes that page from the counts of all (``CountedQueues``).
+/// Lets the broker sort and filter the queues, because there may be too many to load. The broker sends one page at a
+/// time. With many queues, the monitor builds the page itself from the message counts of all queues
+/// (``CountedQueues``).
 struct QueuePager: ListArranger {
     /// The first sort keys are these fields, in this order. The cases of ``QueueHistorySort`` follow.
     private static let fields = Array(QueueSortField.allCases)
@@ -48,7 +49,8 @@ struct QueuePager: ListArranger {
 
     func requestAfterFilter(_ state: any PanelContext) -> QueuePageRequest? {
         var request = state.pageRequest
-        // Queues that fit one page are filtered here, so that the diagnosis can use the same answer.
+        // If all queues fit on one page, fetch them unfiltered and filter locally, so that the diagnosis can use the
+        // same response.
         let fitsPage = (state.monitor.overview.value?.objectTotals.queues ?? .max) <= state.pageRequest.pageSize
         Filter<QueueInfo>(unchecked: fitsPage ? "" : state.list.filter).apply(to: &request)
         return request
@@ -65,7 +67,8 @@ struct QueuePager: ListArranger {
     }
 
     func isFiltered(_ monitor: MonitorState) -> Bool {
-        // The counts of all queues may lack a queue that was declared in the last few seconds.
+        // A list built from counts is treated as filtered too, because it may lack a queue that was declared in the
+        // last few seconds.
         !monitor.listedQueues.nameFilter.isEmpty || monitor.counted != nil
     }
 

@@ -23,7 +23,7 @@ package enum QueuePane: String, CaseIterable, Sendable {
         return rawValue.uppercased() + (count.map { " \($0.grouped)" } ?? "")
     }
 
-    /// The first line that may have a link: below the column heads.
+    /// The index of the first line that may have a link, which is below the column headings if there are any.
     var firstLine: Int { self == .consumers || self == .members ? 1 : 0 }
 
     /// Its lines as the screen shows them.
@@ -88,8 +88,8 @@ package enum QueuePane: String, CaseIterable, Sendable {
     private static func table(_ consumers: [ConsumerInfo], width room: Int) -> [ObjectDetail.Line] {
         let rows = [["CLIENT", "PREFETCH", "ACK", "USER", "TAG"]] + consumers.map(cells)
         let links = [nil] + consumers.map { $0.channelDetails?.name.map { ObjectDetail.Link(opens: .channel($0)) } }
-        // A narrow screen cuts the tags. Lines of equal length are cut at the same place in a box that is narrower
-        // still.
+        // Truncate the consumer tags on a narrow screen. Then pad the lines to equal length, so that an even narrower
+        // box cuts them all at the same column.
         let lines = TextTable.lines(rows, figures: 1..<2).map { TextWidth.cutEnd($0, room) }
         let width = lines.widest { $0 }
         return lines.map { TextWidth.padRight($0, width) }.enumerated().map {
@@ -114,6 +114,6 @@ package enum QueuePane: String, CaseIterable, Sendable {
 extension PanelContext {
     var canReadPaths: Bool { !isReplay && monitor.overview.value?.objectTotals.queues ?? 0 <= QueuePath.maxQueues }
 
-    /// The part of the open queue that receives the keys.
+    /// The pane of the open queue that receives key presses.
     var queuePane: QueuePane { QueuePane.allCases[queues.pane] }
 }

@@ -18,7 +18,7 @@ struct QueuePath: Sendable {
 
     private(set) var lines: [ObjectDetail.Line] = []
     private let topology: VhostTopology
-    /// The channels that publish to an exchange, where the broker reports them.
+    /// The channels that publish to each exchange, if the broker reports them.
     private let publishers: [ExactName: [ChannelDetails]]
     private let forwarders: Forwarders
     /// The exchanges that lead to the queue, the nearest first.

@@ -4,7 +4,7 @@ package import WarrenManagementModel
 package import WarrenMonitor
 package import WarrenPanelKit
 
-/// A queue with what the diagnosis says of it.
+/// A queue together with the problems that the diagnosis found in it.
 ///
 /// A class, because a queue has many figures, which a structure would copy whenever rows are sorted or filtered.
 package final class QueueRow: Sendable {
@@ -17,14 +17,15 @@ package final class QueueRow: Sendable {
     package let problems: [Problem]
     package let purpose: QueueRole
     package let uncounted: UncountedTraffic?
-    /// Its past figures, and when the newest were read.
+    /// The history of the queue's figures.
     package let points: Ring<QueuePoint>
+    /// When the newest figures were read.
     package let seenAt: Duration
     let backlogTrend: BacklogTrend?
     /// Whether its count is from before a purge.
     package let isPurgePending: Bool
 
-    /// Nil unless other queues are folded into its row.
+    /// The retry and dead-letter queues that are folded into this row; nil if there are none.
     let family: QueueFamily?
 
     package convenience init(_ queue: QueueInfo, _ context: QueueContext) { self.init(queue, context, family: nil) }
@@ -36,7 +37,8 @@ package final class QueueRow: Sendable {
         id = queue.id
         self.queue = queue
         points = context.history.queue(queue.id)
-        // A row of a counted list gets its newest point when it is read, after the list.
+        // If the list was built from counts, the queue's full figures are read separately and later, so use the newer
+        // of the two times.
         seenAt = max(context.listedAt, context.readAt?[id] ?? .zero)
         unackedLimit = UnackedLimit(queue.consumerDetails)
         problems = context.problems[.queue(id)]
@@ -125,7 +127,7 @@ package enum UnackedLimit: Hashable, Sendable {
     init?(_ consumers: [ConsumerInfo]?) {
         guard let consumers, !consumers.isEmpty else { return nil }
         var sum = 0
-        // A consumer that waits for the single active one gets no deliveries.
+        // Skip auto-ack consumers, and those that wait behind a single active consumer: they hold no deliveries.
         for consumer in consumers where consumer.ackRequired != false && consumer.active != false {
             guard let prefetch = consumer.prefetchCount, !consumer.isLink else { return nil }
             if prefetch == 0 {
@@ -145,8 +147,8 @@ extension QueueInfo {
     /// Its type, which for a classic queue with mirrors is `mirrored`.
     package var shownType: QueueType? { self.mirrors?.isEmpty == false ? .mirrored : self.type }
 
-    /// The count of a stream in words. RabbitMQ, whose streams have members, counts each stored offset as a message
-    /// too.
+    /// A stream's message count as text. RabbitMQ also counts each stored offset as a message, so its count is only an
+    /// upper bound. RabbitMQ is recognised by the stream having members.
     func streamCount(_ count: Int) -> String {
         (self.members == nil || count == 0 ? "" : "up to ") + Figures.messages(count)
     }

@@ -6,8 +6,8 @@ import WarrenMonitor
 package import WarrenPanelKit
 import WarrenTerminal
 
-/// A column of the queues. Its value needs only the queue, so that the monitor can filter 100,000 queues without
-/// making their rows.
+/// A column of the queue list. Its `plain` form needs only a `QueueInfo`, so that the monitor can filter 100,000 queues
+/// without building their rows.
 private struct QueueColumn {
     let plain: Column<QueueInfo>
     /// The field by which the broker sorts the column.
@@ -38,7 +38,7 @@ private struct QueueColumn {
 
 /// Queues as rows of a list.
 enum QueueRows {
-    /// From this width on there are more columns than on a screen of 80.
+    /// The screen width from which the extra columns are shown.
     private static let wide = 100
 
     private static let all: [QueueColumn] = [
@@ -213,8 +213,8 @@ enum QueueRows {
         return "ready \(Figures.count(ready))  unacked \(Figures.count(unacked))"
     }
 
-    /// The head of each exported column, and its field. Other programs read the file, so these do not follow the
-    /// screen.
+    /// The heading of each exported column, and its field. Other programs read the file, so the headings are
+    /// independent of those on the screen.
     private static let exported: KeyValuePairs = [
         "vhost": "vhost", "name": "name", "type": "type", "state": "state", "durable": "durable",
         "auto_delete": "auto-delete", "exclusive": "exclusive", "ready": "ready", "unacked": "unacked",

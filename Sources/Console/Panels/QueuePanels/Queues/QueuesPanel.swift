@@ -46,7 +46,7 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
         ObjectDetail(lines: QueuePane.lines(state.queuePane, state))
     }
 
-    /// The parts that need no request of their own.
+    /// Previews the queue with those panes that need no extra request.
     package static func preview(_ ref: ObjectRef, _ state: any PanelContext) -> Preview {
         var detail = ObjectDetail()
         let hasConsumers = state.targetRow?.queue.consumerDetails != nil

@@ -162,8 +162,9 @@ extension PanelContext {
         ]
     }
 
-    /// The members that can be removed because a majority of the others is up. Otherwise the queue would stop, and
-    /// would accept no new member either. Members that are down come first, the leader last.
+    /// The members whose removal leaves a majority of the remaining members up. Removing any other would stop the
+    /// queue, which could then not accept a new member either. Members that are down come first, and the leader comes
+    /// last.
     fileprivate func removableMembers(of queue: QueueInfo) -> [String] {
         let members = queue.members ?? []
         let nodesDown = monitor.cluster.nodes.filter { !$0.isServing }.map(\.name)

@@ -7,8 +7,8 @@ import WarrenPanelKit
 extension RowDescription {
     static let mirrorsAdvice = "RabbitMQ 4 has no mirrored queues. :convert makes it a quorum queue."
 
-    /// The explanation of a queue: its problems, or else what it is for, or else its figures. `replicas` are its
-    /// members.
+    /// Describes a queue's problems if it has any, otherwise its purpose, and otherwise its figures. `replicas` are the
+    /// reports of its members.
     init(_ row: QueueRow, replicas: [ReplicaStatus] = []) {
         guard !row.isPurgePending else {
             self.init(text: "\(row.id.name): purged; the broker has not reported the new count yet.", role: .text)

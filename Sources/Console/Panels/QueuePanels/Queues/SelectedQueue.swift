@@ -8,18 +8,18 @@ extension PanelContext {
     /// The selected or open queue.
     var targetQueue: QueueID? { target(as: ObjectRef.queue) }
 
-    /// The open or selected queue as it was last read: in the list, or by itself if that is newer or the queue is not
-    /// listed.
+    /// The latest data on the open or selected queue. It comes from the list, or from the request for that single queue
+    /// if that is newer or the queue is not listed.
     var knownQueue: QueueInfo? {
         guard let id = targetQueue, var queue = readQueue(id) else { return nil }
         queue.follow(replicas(of: id))
         return queue
     }
 
-    /// The same queue with its problems.
+    /// ``knownQueue`` with its problems.
     var targetRow: QueueRow? { knownQueue.map { QueueRow($0, QueueContext(self)) } }
 
-    /// The explanation of that queue.
+    /// The description of ``knownQueue``.
     var targetWords: RowDescription? { targetRow.map { RowDescription($0, replicas: replicas(of: $0.id)) } }
 
     /// What the members of a quorum queue report; empty unless the queue is open.

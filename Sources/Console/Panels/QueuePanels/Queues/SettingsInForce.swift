@@ -4,8 +4,8 @@ import WarrenPanelKit
 import WarrenPattern
 import WarrenTerminal
 
-/// The settings of a queue, one on each line, each with its origin: an argument, a policy or an operator policy. A
-/// setting that has no effect says why, and so does a policy that matches the queue and does not apply.
+/// Lists the settings of a queue, one per line, each with its origin: an argument, a policy or an operator policy. It
+/// also explains why a setting has no effect, and why a matching policy does not apply.
 struct SettingsInForce {
     private(set) var lines: [ObjectDetail.Line] = []
 
@@ -73,17 +73,17 @@ struct SettingsInForce {
 
     private static func policySettings(of queue: QueueInfo, _ policies: [PolicyInfo]) -> [Entry] {
         let own = policies.first { !$0.isOperator && $0.holds(for: queue) }
-        let limiting = policies.first { $0.isOperator && $0.holds(for: queue) }
+        let operatorPolicy = policies.first { $0.isOperator && $0.holds(for: queue) }
         return (queue.effectivePolicyDefinition ?? [:]).sorted { $0.key < $1.key }.map { name, value in
-            let wanted = own?.definition[name]
+            let policyValue = own?.definition[name]
             var origin = Self.policies(of: queue)
             var ref = own?.ref
-            if let limiting, wanted != value, limiting.definition[name] == value {
+            if let operatorPolicy, policyValue != value, operatorPolicy.definition[name] == value {
                 // The operator policy overrides the value of the other policy.
-                let instead = wanted.map { ", instead of \($0)" } ?? ""
-                origin = "operator policy \(limiting.name)\(instead)"
-                ref = limiting.ref
-            } else if let own, wanted == value {
+                let instead = policyValue.map { ", instead of \($0)" } ?? ""
+                origin = "operator policy \(operatorPolicy.name)\(instead)"
+                ref = operatorPolicy.ref
+            } else if let own, policyValue == value {
                 origin = "policy \(own.name)"
             }
             return Entry(
@@ -100,8 +100,8 @@ struct SettingsInForce {
         if let type = queue.type, PolicyTable.rabbitMQ4.type(type, lacks: setting) {
             return "a \(type) queue ignores it"
         }
-        if rules.source(of: setting) != source, let holding = rules[setting], holding != value {
-            return "the \(source == .policy ? "argument" : "policy")'s \(holding) takes precedence"
+        if rules.source(of: setting) != source, let effective = rules[setting], effective != value {
+            return "the \(source == .policy ? "argument" : "policy")'s \(effective) takes precedence"
         }
         switch setting {
         case "alternate-exchange": return "it only applies to exchanges"

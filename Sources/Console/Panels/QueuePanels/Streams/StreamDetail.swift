@@ -7,7 +7,8 @@ import WarrenPanelKit
 import WarrenTerminal
 
 extension ObjectDetail {
-    /// The details of a stream. `consumers` come with the single queue, so they are nil until it was read.
+    /// The details of a stream. `consumers` is nil until the stream's queue has been requested individually, because
+    /// the list does not include them.
     init(_ stream: StreamInfo, first: FirstOffset?, consumers: [ConsumerInfo]?, _ state: any PanelContext) {
         self.init()
         needsWholeWidth = true
@@ -19,7 +20,8 @@ extension ObjectDetail {
         add("segments", stream.segments.map(\.grouped))
         add("retention", stream.retention ?? "none")
         addMembers(stream)
-        // The plugin's readers are among the queue's consumers too, with a channel that has no name.
+        // Stream protocol readers also appear among the queue's consumers, with an unnamed channel. Skip those, so that
+        // they are not listed twice.
         addReaders(
             stream.readers, others: consumers?.filter { stream.readers == nil || $0.channelDetails?.name != nil })
         if let publishers = stream.publishers { add(publishers) }
@@ -111,7 +113,8 @@ extension StreamReader {
 }
 
 extension StreamInfo {
-    /// The last offset that readers can get, with its source; nil if it cannot be estimated.
+    /// An estimate of the last offset that readers can get, with a note on how it was derived; nil if it cannot be
+    /// estimated.
     fileprivate func lastOffset(first: Int?) -> String? {
         func sum(_ one: Int?, _ other: Int?) -> Int? {
             guard let one, let other, case (let sum, false) = one.addingReportingOverflow(other) else { return nil }

@@ -61,10 +61,11 @@ extension StreamInfo {
 
     var downMembers: [String] { (queue.members ?? []).filter { queue.online?.contains($0) == false } }
 
-    /// The limits of arguments and policy: "7D, 20G"; nil if there is none.
+    /// The retention limits from the arguments and the policy, such as "7D, 20G"; nil if there are none.
     var retention: String? {
         let limits = ["max-age", "max-length-bytes", "max-length"].flatMap { name in
-            // RabbitMQ's streams ignore `max-length`, but they always have members; LavinMQ's have none.
+            // Skip `max-length` on RabbitMQ, whose streams ignore it. They are recognised by having members, which
+            // LavinMQ's streams lack.
             guard name != "max-length" || queue.members == nil else { return [String]() }
             return [queue.arguments["x-\(name)"], queue.effectivePolicyDefinition?[name]].compactMap { value in
                 value.map { name == "max-length-bytes" ? Figures.bytes($0.integerValue) : "\($0)" }

@@ -67,7 +67,7 @@ extension Precondition {
 }
 
 extension Action {
-    /// In the Queues panel it stands in for ``browse`` on a stream.
+    /// Reads the selected stream. In the Queues panel, this action replaces ``browse`` if the queue is a stream.
     static let readStream = Action(
         name: "read", defaultKeys: ["m"], label: "read",
         description: "read the stream from an offset or a time; removes nothing",

@@ -21,7 +21,7 @@ struct MessagesDisappear: ProblemRule {
         }
     }
 
-    /// Nil if the queue shows no sign.
+    /// Nil if the queue shows no sign of this symptom.
     init?(_ queue: QueueFacts) {
         unread = UnreadMessages(queue)
         rejected = RejectedMessages(queue)
@@ -48,8 +48,8 @@ struct MessagesDisappear: ProblemRule {
 
 /// Messages leave a queue that is not full without ever being delivered.
 struct UnreadMessages: Sendable {
-    /// A queue whose oldest message expires holds everything that was published within its TTL. Priorities and sampling
-    /// jitter can lower that to this share.
+    /// If messages expire by the queue's TTL, the backlog should be everything published within one TTL. A backlog of
+    /// this share of that is enough, to allow for priorities and sampling jitter.
     private static let minBacklogShare = 0.5
 
     let perSecond: Double
@@ -62,14 +62,14 @@ struct UnreadMessages: Sendable {
         guard queue.reachedLimit == nil, queue.role == .work || isLosingDelayQueue else { return nil }
         let facts = queue.facts
         let ttl = queue.rules.messageTTL.map(Seconds.init(milliseconds:))
-        // A consumer that leaves nothing ready is keeping up, and one that connected only briefly may not have been
-        // counted.
+        // Require a backlog. A queue that runs empty has a consumer that keeps up, and the missing messages may have
+        // gone to a consumer that connected too briefly to be counted.
         let hasBacklog = queue.history.values(from: facts.periods.recent).allSatisfy { $0.ready > 0 }
         let isUnattended = ttl != nil && !queue.hasConsumers
         guard ttl == 0 || hasBacklog || isUnattended, let (rate, period) = queue.unread else { return nil }
         isExpiry = isLosingDelayQueue || ttl.map { Self.isOldEnough(queue, for: $0, over: period) } == true
-        // The broker's samples do not identify the consumers. So unless expiry explains the loss, only Warren's own
-        // readings count.
+        // The broker's samples do not show whether an uncounted consumer took the messages. So unless expiry explains
+        // the loss, the whole period must be covered by Warren's own readings.
         guard isExpiry || period <= facts.watched else { return nil }
         perSecond = rate
         seconds = queue.history.map(\.unread).risingFor(atRate: rate, minGap: facts.lag)
@@ -86,7 +86,8 @@ struct UnreadMessages: Sendable {
 
 /// Consumers reject messages without requeueing them, and no dead-letter queue gets them.
 struct RejectedMessages: Sendable {
-    /// Without a dead-letter exchange, a consumer may reject this share of the messages in order to discard them.
+    /// If the queue has no dead-letter exchange, rejecting less than this share of the messages counts as discarding
+    /// them on purpose.
     private static let deliberateShare = 0.05
     /// If this many rejected messages have not reached a dead-letter queue, they have no route.
     private static let minUnrouted = 10
@@ -97,7 +98,7 @@ struct RejectedMessages: Sendable {
     let deliveriesPerSecond: Double
     let seconds: Seconds
     let fate: DeadLetterFate
-    /// Nil if they are rejected outright.
+    /// The delivery limit that the messages have reached; nil if consumers reject them outright.
     let deliveryLimit: Int?
     /// The framework that rejects each failed message, and keeps a copy of some.
     let framework: String?
@@ -122,7 +123,8 @@ struct RejectedMessages: Sendable {
         isDeliberate = fate == .noExchange && deliveryLimit == nil && isRare && !facts.troubled.contains(queue.object)
     }
 
-    /// The limit, if the redeliveries are enough for at least half of the rejected messages to have reached it.
+    /// The queue's delivery limit, if there are enough redeliveries for at least half of the rejected messages to have
+    /// reached it; otherwise nil.
     private static func reachedDeliveryLimit(of queue: QueueFacts, rejecting rate: Double) -> Int? {
         let facts = queue.facts
         guard queue.record.type == .quorum,
@@ -133,9 +135,9 @@ struct RejectedMessages: Sendable {
             ? limit : nil
     }
 
-    /// The share of rejected messages that have no copy. A polling worker publishes a copy to its retry exchange or
-    /// error queue before it rejects the original. All queues of a virtual host share those, so the result covers them
-    /// all.
+    /// The share of rejected messages of which a framework has kept no copy. A polling worker publishes a copy to its
+    /// retry exchange or error queue before it rejects the original. The queues of a virtual host share that exchange
+    /// and those error queues, so the result is for all polled queues together.
     private static func copies(of queue: QueueFacts) -> (missingShare: Double, framework: String)? {
         guard queue.isPolled else { return nil }
         let facts = queue.facts

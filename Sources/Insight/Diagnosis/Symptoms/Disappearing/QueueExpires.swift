@@ -16,7 +16,8 @@ struct QueueExpires: ProblemRule {
             guard queue.record.consumerCount == 0, let expires = queue.rules.expires,
                 let (messages, delay) = delayedMessages(of: queue), messages > 0, delay > expires
             else { return nil }
-            // Each declaration and each `basic.get` renews the queue. One that has outlived its time is being renewed.
+            // Each declaration and each `basic.get` restarts the expiry timer. If the queue has already outlived its
+            // `expires`, a client must be renewing it.
             let lifetime = Seconds(milliseconds: expires)
             guard min(queue.withoutConsumersFor, queue.total.duration { $0 > 0 }) <= lifetime + facts.lag else {
                 return nil
@@ -26,7 +27,7 @@ struct QueueExpires: ProblemRule {
         }
     }
 
-    /// The delay is in milliseconds.
+    /// How many delayed messages the queue holds, and their delay in milliseconds.
     private static func delayedMessages(of queue: QueueFacts) -> (count: Int, delay: Int)? {
         if queue.role == .delay { return queue.rules.messageTTL.map { (queue.latest.ready, $0) } }
         return queue.rules["delayed-retry-min"]?.integerValue.map { (queue.record.info?.messagesDelayed ?? 0, $0) }

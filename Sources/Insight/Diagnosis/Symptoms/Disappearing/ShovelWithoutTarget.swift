@@ -17,7 +17,8 @@ struct ShovelWithoutTarget: ProblemRule {
         facts.observed.shovels.values.compactMap { record in
             let shovel = record.forwarder
             let runningFor = record.ran.duration { $0 }
-            // A new shovel may have declared its queue since the queues were read. At startup, they are read on every
+            // Give a new shovel more time, because it may have declared its queue after the queues were last read. A
+            // shovel that was already running at startup needs less time, because the queues are then read on every
             // refresh.
             let ranFromStart = facts.watched - runningFor < facts.lag
             guard runningFor >= (ranFromStart ? facts.lag : facts.periods.recent), let destination = shovel.destination,

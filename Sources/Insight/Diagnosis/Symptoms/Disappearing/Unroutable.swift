@@ -16,11 +16,11 @@ struct Unroutable: ProblemRule {
     private static let toleratedMessages = 4
     /// An exchange is blamed if it fails to route at least this share of the unexplained messages.
     private static let blamedShare = 1.0 / 3
-    /// Rates are sampled at different moments, so they never add up exactly. If some messages are dropped on purpose,
-    /// the rate of a vhost or an exchange must exceed their rate times this factor.
+    /// If some messages are dropped on purpose, the loss of a vhost or an exchange is reported only if it exceeds the
+    /// intended drop rate times this factor. Rates are sampled at different moments, so they never add up exactly.
     private static let besideIntended = (ofVhost: 2.0, ofExchange: 0.1)
 
-    /// The types of exchanges at which consumers choose what they want.
+    /// The exchange types that are used for publish/subscribe, where a message without a subscriber can be normal.
     private static let subscriptionTypes: Set<String> = ["topic", "fanout", "headers"]
     /// The types of exchanges that store a message even if it matches no binding. Both come from plugins.
     private static let storingTypes: Set<String> = ["x-delayed-message", "x-recent-history"]
@@ -65,7 +65,8 @@ struct Unroutable: ProblemRule {
         let intended = suspects.filter(\.isOptional).reduce(0) { $0 + $1.missing }
         let others = suspects.filter { !$0.isOptional }
         let worst = others.first { $0.missing >= blamedShare * (rate - intended) }
-        // The lists are read at different moments. That matters less over a longer time, and for a loss that goes on.
+        // The vhosts and the exchanges are read at different moments, which distorts their difference less over a
+        // longer time. So the excess must also show over the longest available period.
         let optional = suspects.filter(\.isOptional).map(\.exchange)
         let longest = min(optional.map(\.history.span).min() ?? window, facts.periods.history)
         let exceedsIntended = [window, longest].allSatisfy { period in
@@ -114,8 +115,9 @@ struct Unroutable: ProblemRule {
         ]
     }
 
-    /// Whether the optional exchanges account for all that a vhost has ever dropped. When a burst begins, the vhost may show it
-    /// before its exchanges do, so their rates differ for a moment. Their totals differ only by the messages of that moment.
+    /// Whether the exchanges that may drop messages on purpose account for everything that a vhost has ever dropped.
+    /// This compares totals rather than rates, because the vhost may show a burst before its exchanges do. That
+    /// distorts the rates much more than the totals.
     private static func areAllIntended(
         _ dropped: Timeline<Int>, among exchanges: [Observations.Tracked<ExchangeInfo>], _ facts: Facts
     ) -> Bool {
@@ -128,7 +130,8 @@ struct Unroutable: ProblemRule {
         return droppedBefore <= intended + toleratedMessages
     }
 
-    /// The broker keeps samples of a vhost's unroutable messages, but only a second list of the exchanges tells where they are.
+    /// The vhosts that have unroutable messages while the exchanges have been read only once. A second reading is
+    /// needed to find the exchange at fault.
     static func doubts(in facts: Facts) -> [Doubt] {
         guard awaitsExchanges(facts) else { return [] }
         let losing = facts.observed.vhosts.values.filter {

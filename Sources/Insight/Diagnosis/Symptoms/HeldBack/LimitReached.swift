@@ -8,8 +8,8 @@ struct LimitReached: ProblemRule {
     static let needs: [Source] = [.limits, .connections]
     static let explains: Set<Problem.Kind> = [.connectionChurn]
 
-    /// A client that negotiates a lower limit has asked for exactly the channels it needs, so reaching it is no
-    /// problem.
+    /// A `channel_max` below this is ignored. A client that negotiates such a low limit has asked for exactly the
+    /// channels it needs, so reaching the limit is no problem.
     private static let minChannelLimit = 10
 
     /// "max-connections", "max-queues", "max-channels" or "channel_max".

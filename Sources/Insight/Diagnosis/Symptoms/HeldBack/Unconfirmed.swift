@@ -7,7 +7,8 @@ struct Unconfirmed: ProblemRule {
     static let layer = Layer.symptom(.heldBack)
     static let needs = [Source.channels]
 
-    /// The election of a new leader delays confirms by up to half of this time.
+    /// How long confirms must be missing before that is a problem. The election of a new leader delays them by up to
+    /// half of this time.
     private static let minWait: Seconds = 20
 
     let client: Client
@@ -21,7 +22,8 @@ struct Unconfirmed: ProblemRule {
                 return nil
             }
             let seconds = min(waits.span, channel.history.map(\.accepted).unchangedFor)
-            // A publisher whose messages are all refused gets no confirm either, but goes on publishing.
+            // Ignore a publisher that goes on publishing. It gets no confirms because its messages are refused, and it
+            // is not waiting.
             guard seconds >= facts.scaled(minWait),
                 channel.history.map(\.published).change(over: seconds) <= channel.info.messagesUnconfirmed ?? 0
             else { return nil }

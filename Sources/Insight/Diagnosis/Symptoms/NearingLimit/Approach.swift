@@ -8,14 +8,15 @@ struct Approach: Sendable {
     private static let periods: [Seconds] = [120, 540, 3_000]
     /// A trend is extrapolated for at most this many times the period in which it was observed.
     private static let reach = 5.0
-    /// Each of the two steps between troughs must have this share of the whole rise, so that one jump is not a trend.
+    /// Three troughs are compared. Each of the two rises between them must be at least this share of the whole rise, so
+    /// that one jump is not a trend.
     private static let minStepShare = 0.25
-    /// A level is close to its limit once it has stayed there for this long.
+    /// A level counts as close to its limit once it has been at or above `closeFrom` for this long.
     private static let minCloseTime: Seconds = 30
 
     /// How far the level is from the limit; zero or negative once it has been reached.
     let room: Int
-    /// Nil unless it is rising.
+    /// The rise per second; nil unless the level is rising.
     let perSecond: Double?
     /// By how much it has risen since its lowest known value.
     let grown: Int

@@ -21,7 +21,8 @@ struct CertificateExpires: ProblemRule {
         }
     }
 
-    /// It names the file, because that may be a bundle of CA certificates and not the node's own certificate.
+    /// The summary names the file, because the file may be a bundle of CA certificates and not the node's own
+    /// certificate.
     var summary: String {
         guard let first = certificates.first else { return "a certificate expires" }
         let file = first.file.split(separator: "/").last.map { " in \($0)" } ?? ""

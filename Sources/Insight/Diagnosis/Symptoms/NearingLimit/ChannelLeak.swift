@@ -8,7 +8,7 @@ struct ChannelLeak: ProblemRule {
     static let needs = [Source.connections]
     static let explains: Set<Problem.Kind> = [.limitReached]
 
-    /// Pools of channels are usually smaller than this.
+    /// The fewest channels that can count as a leak. Pools of channels are usually smaller.
     private static let minChannels = 50
     /// At most this many connections are polled individually.
     private static let maxConnectionsInDoubt = 5
@@ -53,7 +53,8 @@ struct ChannelLeak: ProblemRule {
         }
     }
 
-    /// A service that starts a consumer for each of many tenants is not leaking channels.
+    /// Whether at least half of the connection's channels have a consumer. Such a client, for example a service with a
+    /// consumer for each of many tenants, is not leaking channels.
     private static func usesItsChannels(_ connection: Observations.Connection, _ facts: Facts) -> Bool {
         facts.consumingChannels[connection.info.name] ?? 0 >= (connection.channels.last ?? 0) / 2
     }
@@ -81,17 +82,18 @@ struct ChannelLeak: ProblemRule {
 }
 
 extension Facts {
-    /// The smallest growth that can include a rise in each third of a period.
+    /// The smallest growth that counts as a leak: one rise in each third of a period.
     private static let minLeaked = 3
 
     /// The rate per second at which a count rises without ever falling; nil if it does not.
     ///
-    /// A pool that fills at startup stops growing within a minute. So in a short window, the count must be too large to
-    /// have built up recently at that rate.
+    /// A pool that fills at startup also grows, but stops within a minute. So a short window is enough only if the
+    /// count is so large that it must have been growing at this rate for much longer.
     func leakRate(of counts: Timeline<Int>) -> Double? {
         let short = counts.span >= lag && counts.span < patience ? [counts.span] : []
         return (short + periods.all.dropFirst()).lazy.compactMap { window in
-            // In a short check, one late reading leaves a third of the window without a change.
+            // In a short window, one late reading can leave a third of the window without a change. So also accept a
+            // count that has risen with each change.
             let steady = counts.growth(over: window) ?? (window < self.patience ? counts.growthAtEachChange : nil)
             guard let growth = steady, growth >= Self.minLeaked, counts.unchangedFor < window / 3 else { return nil }
             let hasGrownForLong = Double(counts.last ?? 0) * window >= Double(growth) * self.periods.trend

@@ -9,7 +9,7 @@ struct ConnectionLeak: ProblemRule {
     static let needs = [Source.connections]
     static let explains: Set<Problem.Kind> = [.limitReached, .queueLeak]
 
-    /// Pools of connections are usually smaller than this.
+    /// The fewest connections that can count as a leak. Pools of connections are usually smaller.
     private static let minConnections = 20
 
     let user: String?

@@ -10,8 +10,8 @@ struct ConsumerTimeout: ProblemRule {
 
     /// A delivery is close to the timeout once it has been held for this share of it.
     private static let nearShare = 0.6
-    /// A wait, or a pause between two deliveries, counts as a timeout if it lasts this share of the timeout. The
-    /// samples miss part of each.
+    /// A wait for an ack, or a pause between two redeliveries, counts as a timeout if it lasts this share of the
+    /// timeout. The shares are below 1 because sampling makes both look shorter than they are.
     private static let observedShare = (ofWait: 0.9, ofPause: 0.8)
     /// After each timeout, this many samples may find the message ready.
     private static let samplesBetweenDeliveries = 2
@@ -23,7 +23,7 @@ struct ConsumerTimeout: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            // Between a timeout and the next delivery, the queue has no consumer that holds anything.
+            // Keep the earlier problem open between a timeout and the next delivery, when no consumer holds a message.
             let earlier = facts.problem(kind, of: queue.object)?.cause as? Self
             let isBetween =
                 earlier != nil && queue.latest.total > 0 && queue.settled.change(over: facts.patience) == 0

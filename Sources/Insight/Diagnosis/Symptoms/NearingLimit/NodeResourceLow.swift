@@ -6,7 +6,8 @@ struct MemoryLow: ProblemRule {
     static let kind = Problem.Kind.memoryLow
     static let layer = Layer.symptom(.nearingLimit)
     static let needs = [Source.nodes]
-    /// Its summary names the transaction too, so one line is enough.
+    /// This problem's summary already names an open transaction that uses the memory, so the transaction needs no line
+    /// of its own.
     static let explains: Set<Problem.Kind> = [.openTransaction]
 
     /// Above this share of the limit, one garbage collection can set off the alarm.
@@ -53,7 +54,8 @@ struct DiskLow: ProblemRule {
     static let layer = Layer.symptom(.nearingLimit)
     static let needs = [Source.nodes]
 
-    /// A node can use up this many bytes between two of its disk checks.
+    /// Free space counts as close to the limit within this many bytes, because a node can use up that much between two
+    /// of its disk checks.
     private static let closeRoomBytes = 50_000_000
     /// The size of a stream's segments, unless the stream sets its own.
     private static let defaultSegmentBytes = 500_000_000

@@ -7,11 +7,11 @@ struct QueueFull: ProblemRule {
     static let layer = Layer.symptom(.nearingLimit)
     static let explains: Set<Problem.Kind> = [.deadLettersArriving, .messagesDisappear, .unconfirmed]
 
-    /// The queue has been full for as long as it has had this share of its present length.
+    /// The queue is taken to have been full ever since it reached this share of its present length.
     private static let sameLengthShare = 0.9
 
     let limit: QueueLimit
-    /// Nil if no counter proves that messages arrive.
+    /// The messages per second that overflow; nil if no counter proves that messages arrive.
     let perSecond: Double?
     let refuses: Bool
     let fate: DeadLetterFate
@@ -23,7 +23,7 @@ struct QueueFull: ProblemRule {
         facts.queues.compactMap { queue in
             guard let limit = queue.reachedLimit, queue.role != .buffer else { return nil }
             let unread = queue.history.map(\.unread)
-            // A full queue also loses messages to a single burst.
+            // Also look for a single burst of overflow, which would not show as a steady rate.
             let burstWindow = [facts.periods.recent, facts.patience, facts.periods.trend].first {
                 $0 <= queue.soundFor && unread.change(over: $0) > queue.unreadSlack(over: $0)
             }
@@ -51,7 +51,8 @@ struct QueueFull: ProblemRule {
         }
     }
 
-    /// A queue of one message keeps the latest value, or a token.
+    /// Whether the queue has a length limit of 1 and replaces its message. Such a queue is meant to hold only the
+    /// latest value, or a token.
     private var keepsLatest: Bool { limit == .messages(1) && !refuses }
 
     private func severity(of queue: QueueFacts) -> Problem.Severity {

@@ -7,9 +7,10 @@ struct QueueLeak: ProblemRule {
     static let layer = Layer.symptom(.nearingLimit)
     static let explains: Set<Problem.Kind> = [.noConsumer, .workWaits, .limitReached, .queueFull, .messagesExpire]
 
-    /// Fewer queues of one pattern may be shards or workers.
+    /// The fewest queues with one name pattern that can count as a leak. A smaller group may be shards or one queue per
+    /// worker.
     private static let minQueues = 20
-    /// A connection that consumes this many queues with random names has forgotten most of them.
+    /// A connection that consumes at least this many queues with random names is assumed to have leaked most of them.
     private static let queuesPerOwner = 10
     /// This many abandoned queues with random names are a leak, even if no more are being declared.
     private static let minAbandoned = 50
@@ -66,8 +67,8 @@ struct QueueLeak: ProblemRule {
         }
     }
 
-    /// The large families that have only grown so far. In the first reading, any family with random names may be
-    /// growing.
+    /// The large groups of similarly named queues that have only grown so far. After a single reading, any group with
+    /// random names is suspected of growing.
     static func doubts(in facts: Facts) -> [Doubt] {
         facts.observed.queues.families.compactMap { family, found in
             let counts = found.sizes

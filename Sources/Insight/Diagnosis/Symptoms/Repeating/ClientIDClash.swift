@@ -9,11 +9,12 @@ struct ClientIDClash: ProblemRule {
     static let needs = [Source.connections]
     static let explains: Set<Problem.Kind> = [.connectionChurn]
 
-    /// A device on a poor network also reconnects, but not this many times in a row.
+    /// The fewest connections within ``period`` that indicate a clash. A device on a poor network also reconnects, but
+    /// less often.
     private static let minConnections = 4
     /// The time in which those connections are counted.
     private static let period: Seconds = 180
-    /// This many of them must have followed the previous one within half a minute.
+    /// At least this many connections must have been opened within half a minute of the previous connection.
     private static let minQuickConnections = 2
 
     let clientIDs: [String]
@@ -40,8 +41,8 @@ struct ClientIDClash: ProblemRule {
         }
     }
 
-    /// The clients that had only just connected at the last reading, if that was the first reading or they had
-    /// reconnected.
+    /// The clients whose connections were new at the last reading. After the first readings, this includes only clients
+    /// that were seen to reconnect.
     static func doubts(in facts: Facts) -> [Doubt] {
         let isFirstLook = facts.observed.timeRead(.connections) < facts.lag
         return facts.observed.devices.values.compactMap { info, connectedAt in

@@ -9,20 +9,21 @@ struct ConnectionChurn: ProblemRule {
 
     /// Connections per second that are a problem even if their user is not known.
     private static let minAnonymousRate = 2.0
-    /// That rate is divided by this while the problem is open, so that it does not flap.
+    /// ``minAnonymousRate`` is divided by this while the problem is open, so that the problem does not flap.
     private static let hysteresis = 2.0
     /// How many of the readings, and what share of them, must find a short-lived connection to open the problem and to
     /// keep it open. A job that connects only now and then is absent from most readings.
     private static let minBusyLooks = (toBegin: (count: 3, share: 0.6), toLast: (count: 2, share: 0.3))
-    /// Publishes per second by which the rates of a vhost and of its channels differ by chance.
+    /// The publish rates of a vhost and of its channels can differ by this many messages per second through sampling
+    /// alone.
     private static let publishNoise = 0.2
     /// Above this many publishes per second, the listed channels mask the publishes of short-lived connections.
     private static let maskingRate = 5.0
 
     let clientName: String?
-    /// For the whole broker; nil if it does not count them.
+    /// New connections per second on the whole broker; nil if the broker does not count them.
     let brokerPerSecond: Double?
-    /// The messages that these connections publish; nil if that cannot be told.
+    /// The publish rate of the short-lived connections; nil if it cannot be determined.
     let publishesPerSecond: Double?
 
     static func find(in facts: Facts) -> [Detection] {

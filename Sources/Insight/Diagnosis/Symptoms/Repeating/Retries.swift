@@ -8,7 +8,7 @@ struct Retries: Sendable {
         /// Nil for a quorum queue's delayed retry.
         var retryQueue: QueueFacts?
         var waiting: Timeline<Int>
-        /// These three are counters.
+        /// Running counts of failed attempts, of new messages and of finished messages.
         var failures, fresh, finished: Timeline<Int>
         var delay: Seconds = 0
     }
@@ -19,13 +19,14 @@ struct Retries: Sendable {
     private static let minFailuresEach = 3
     /// With this many times as many failures as new or finished messages, the same messages are circling.
     private static let circlingFactor = 10
-    /// More traffic makes more retries too, so it may have risen by at most this factor.
+    /// Growth counts only if the rate of new messages has risen by at most this factor, because more traffic also
+    /// causes more retries.
     private static let maxTrafficRise = 4.0 / 3
-    /// The problem lasts while this share of the messages still waits.
+    /// An open problem stays open while the number of waiting messages is at least this share of its earlier peak.
     private static let lastingShare = 0.8
-    /// The minimum growth, in messages, of the level and of the peaks from one third of the period to the next. For
-    /// large counts, the threshold follows the square root of the count instead, which is the size of its random
-    /// variation.
+    /// The minimum growth in the number of waiting messages: of the level over the whole period, and of the peaks from
+    /// one third of the period to the next. For large counts, the threshold follows the square root of the count
+    /// instead, which is the size of its random variation.
     private static let minGrowth = (ofLevel: 20.0, ofPeaks: 4.0)
     /// Lower peaks than this are too irregular to compare.
     private static let minPeak = 50
@@ -105,7 +106,8 @@ struct Retries: Sendable {
             let traffic = loop.fresh.thirds(over: period) ?? []
             let hasSteadyTraffic = Double(traffic.last ?? 0) <= Self.maxTrafficRise * Double(traffic.first ?? 0)
             let pilesUp = isGrowing && hasSteadyTraffic
-            // Each message that is given up after a few attempts is still acknowledged, or published, once.
+            // Messages that are given up after a few attempts do not trigger this, because each of them also counts
+            // once as new or finished.
             let isCircling = failed >= Self.circlingFactor * max(fresh, finished, 1)
             let earlyCount = loop.waiting.values(from: period, to: period * 2 / 3).max() ?? 0
             let lasts = wasRetrying && Double(count) >= Self.lastingShare * Double(earlyCount)

@@ -20,7 +20,7 @@ struct WorkRepeats: ProblemRule {
         }
     }
 
-    /// Nil if the queue shows no sign.
+    /// Nil if the queue shows no sign of this symptom.
     init?(_ queue: QueueFacts) {
         let earlier = queue.facts.symptoms[Self.self, of: queue.object]
         redeliveries = Redeliveries(queue, wasLoop: earlier?.redeliveries?.isLoop == true)
@@ -41,14 +41,15 @@ struct Redeliveries: Sendable {
     /// The redeliveries per ack at which a loop is certain, at which a known loop continues, and at which a note is
     /// made. Messages that fail once and then succeed cause fewer redeliveries than acks.
     private static let perAck = (certain: 1.5, lasting: 1.0, noted: 0.25)
-    /// A slow loop among quick messages shows in the queue's length. The queue never empties, yet it is at its lowest
-    /// length in at least this share of the samples. Without a loop, a queue that is so often nearly empty would
-    /// sometimes be empty.
+    /// The share of samples in which the queue must be at its lowest length to indicate a slow loop. A few messages
+    /// that loop among quickly finished ones keep the length at a floor above 0. Without a loop, a queue that is so
+    /// often nearly empty would sometimes be empty.
     private static let floorShare = 0.5
-    /// The redeliveries for each ack that such a loop must have.
+    /// The minimum number of redeliveries per ack for a slow loop.
     private static let slowLoopPerAck = 0.15
 
-    /// False if they may also be many messages that each fail once.
+    /// Whether the same messages are certainly looping. False if the redeliveries could also come from many messages
+    /// that each fail once.
     let isLoop: Bool
     let perSecond: Double
     let acksPerSecond: Double

@@ -56,7 +56,8 @@ struct Silence {
     private static let minTime: Seconds = 90
     /// A flow that has lasted this long, and since the start of the history, is not just a job that has finished.
     private static let constantTime: Seconds = 300
-    /// Each sample of a steady flow has new messages, but one may come this much later than the others.
+    /// The allowance for a late sample. In a steady flow every sample shows new messages, but a sample may arrive this
+    /// much later than usual.
     private static let sampleJitter: Seconds = 5
     /// If more channels than this may have been the publisher, reading the past of each costs the broker too much.
     private static let maxChannelsInDoubt = 20

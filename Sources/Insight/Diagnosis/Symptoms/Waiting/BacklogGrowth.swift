@@ -1,10 +1,11 @@
 import WarrenManagementModel
 
-/// Consumers take messages, and yet the ready ones have grown for longer than in any burst before.
+/// Consumers take messages, and yet the number of ready messages has been growing for longer than in any earlier burst.
 struct BacklogGrowth: Sendable {
     /// A backlog must have grown for this long, because most bursts are over sooner.
     static let minTime: Seconds = 180
-    /// If the queue will be full within this time, growth that lasts for the patience is enough.
+    /// If the queue will be full within this time, the growth need only last for ``Facts/patience`` instead of
+    /// ``minTime``.
     private static let nearOverflow: Seconds = 600
     /// A backlog that grows by fewer messages is not worth an alarm.
     private static let minGrowth = 10
@@ -13,7 +14,7 @@ struct BacklogGrowth: Sendable {
     let seconds: Seconds
     /// The time over which it has grown.
     let period: Seconds
-    /// The average over that time; nil if deliveries are not counted.
+    /// The average deliveries per second over ``period``; nil if deliveries are not counted.
     let outPerSecond: Double?
 
     init?(_ queue: QueueFacts, wasGrowing: Bool) {
@@ -27,7 +28,8 @@ struct BacklogGrowth: Sendable {
             return nil
         }
         self.period = period
-        // A backlog that expiry holds level drifts with the publish rate. That is a loss rather than growth.
+        // If messages expire faster than the backlog grows, the backlog only follows the publish rate. That is a loss
+        // rather than growth.
         if queue.reachedLimit == nil, let expiring = queue.unreadRate, expiring > ready.rate(over: period) {
             return nil
         }
@@ -37,7 +39,7 @@ struct BacklogGrowth: Sendable {
         // Consumers that take nothing at all are covered by `Standstill` and `Holder`.
         let isTaking = outPerSecond.map { $0 > 0 && queue.isTaking(within: facts.periods.trend) }
         guard isTaking ?? queue.hasConsumers else { return nil }
-        // A client that has just woken up has had no time for the backlog.
+        // A consumer that has only just connected has had no time to work off the backlog.
         guard lasts || queue.consumedFor >= (outPerSecond == nil ? period : facts.comparableTime) else { return nil }
     }
 
@@ -48,9 +50,9 @@ struct BacklogGrowth: Sendable {
         let longestEarlier = earlierBacklogs.map { $0.until - $0.time }.max() ?? 0
         let isNearOverflow = queue.forecast?.seconds ?? .infinity < facts.scaled(nearOverflow)
         let wait = isNearOverflow ? facts.patience : facts.scaled(minTime)
-        let least = max(wait, Habit.burstMargin * longestEarlier)
-        return [least, facts.periods.history].first {
-            $0 >= least && $0 <= backlogged && queue.ready.growth(over: $0) ?? 0 >= minGrowth
+        let minPeriod = max(wait, Habit.burstMargin * longestEarlier)
+        return [minPeriod, facts.periods.history].first {
+            $0 >= minPeriod && $0 <= backlogged && queue.ready.growth(over: $0) ?? 0 >= minGrowth
         }
     }
 }
@@ -59,7 +61,8 @@ struct BacklogGrowth: Sendable {
 struct UnackedSurplus: Sendable {
     /// A smaller growth is the ordinary variation of the messages in flight.
     private static let minGrowth = 10
-    /// Messages in flight grow with the traffic (Little's law). Consumers may hold what they acknowledge in this time.
+    /// Consumers may normally hold as many messages as they acknowledge in this time, because the number of messages in
+    /// flight grows with the traffic (Little's law).
     private static let minHoldTime: Seconds = 1
     /// Consumers that have built up and then finished a similar number of messages this often are working in batches.
     private static let minBatches = 3
@@ -83,7 +86,8 @@ struct UnackedSurplus: Sendable {
         guard let period = grown ?? (lasts ? periods.trend : nil),
             Double(queue.latest.unacked) > Self.minHoldTime * queue.settled.rate(over: period)
         else { return nil }
-        // Batches make a sawtooth, whose samples can rise for minutes if they are about one cycle apart.
+        // Rule out batch processing. It makes the count rise and fall like a sawtooth, which can seem to rise for
+        // minutes if the samples are about one batch apart.
         let comparableLevel = Int(Double(queue.latest.unacked) / Habit.burstMargin)
         guard unacked.falls(fromAtLeast: comparableLevel) < Self.minBatches else { return nil }
         self.period = period

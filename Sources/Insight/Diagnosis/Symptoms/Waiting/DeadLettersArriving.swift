@@ -9,7 +9,7 @@ struct DeadLettersArriving: ProblemRule {
         let queue: String
         /// Nil if an application publishes its failures itself.
         let reason: Reason?
-        /// Of the messages that the queue gets; nil if they are not counted.
+        /// The share of the origin queue's messages that end up here; nil if its messages are not counted.
         let share: Double?
     }
 
@@ -18,7 +18,7 @@ struct DeadLettersArriving: ProblemRule {
 
     /// A smaller share of failures is normal.
     private static let everydayShare = 0.05
-    /// How many new dead letters are worth a note, and how many an alarm.
+    /// How many new dead letters it takes to report the problem as `info`, and as a warning.
     private static let minGrowth = (ofNote: 3, ofAlarm: 10)
     /// This many dead letters at once are worth a note.
     private static let minBurst = 100
@@ -75,8 +75,8 @@ struct DeadLettersArriving: ProblemRule {
             chart: (.ready, queue.total))
     }
 
-    /// The queues whose counters show missing messages. If there are none, the origin is guessed from the error queue's
-    /// name.
+    /// The source queues whose counters show that they lose messages. If there are none, the origin is assumed to be
+    /// the only source queue, or is guessed from the error queue's name.
     private static func origins(of queue: QueueFacts, rate: Double, over window: Seconds) -> [Origin] {
         func share(_ rate: Double, of source: QueueFacts) -> Double? {
             let traffic = max(

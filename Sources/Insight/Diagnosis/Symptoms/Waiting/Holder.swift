@@ -2,7 +2,8 @@ import WarrenManagementModel
 
 /// A consumer that holds messages and has acknowledged none for much longer than its work usually takes.
 struct Holder: Sendable {
-    /// A consumer that still gets deliveries and has room for more may collect a batch for this long.
+    /// The time allowed for a consumer that may be collecting a batch: it still gets deliveries and has not reached its
+    /// prefetch limit.
     private static let batchTime: Seconds = 300
     /// The time allowed for a consumer's first jobs while no other messages wait. It is RabbitMQ's default consumer
     /// timeout.
@@ -16,13 +17,15 @@ struct Holder: Sendable {
     let held: Int
     let seconds: Seconds
 
-    /// The longest stall first.
+    /// The consumers of a queue that have held messages for too long. AMQP 0-9-1 consumers come first, ordered by
+    /// longest stall.
     static func all(of queue: QueueFacts, earlier: [Holder]) -> [Holder] {
         let facts = queue.facts
         let known = earlier.compactMap(\.client)
         let stuck = queue.stalls.filter { stall in
             let isKnown = stall.consumer.client.map(known.contains) == true
-            // Scheduled tasks may be held for any time, which matters only if others wait meanwhile.
+            // A worker may hold scheduled tasks for any length of time, so count only the time during which other
+            // messages were waiting.
             let seconds =
                 queue.holdsScheduledTasks ? min(stall.seconds, queue.ready.duration { $0 > 0 }) : stall.seconds
             return seconds >= (isKnown ? facts.patience : limit(of: stall, queue))
@@ -83,8 +86,8 @@ struct Hoard: Sendable {
 
         guard acksPerSecond > 0 else { return nil }
         guard !wasHoarding else { return }
-        // A large prefetch has the same effect as none. A backlog that the consumer will finish soon is not worth an
-        // alarm.
+        // The consumer's prefetch is not checked, because a large limit has the same effect as no limit. A backlog that
+        // the consumer will finish soon is not worth an alarm.
         let takesLong = Double(held) / acksPerSecond >= facts.periods.trend
         let hasHeldThem = channel.duration { $0.unacked * 2 >= suspect.held } >= min(channel.span, facts.patience)
         guard takesLong, hasHeldThem else { return nil }

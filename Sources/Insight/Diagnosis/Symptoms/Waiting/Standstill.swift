@@ -23,12 +23,14 @@ struct Standstill: Sendable {
         let redeliveredBefore = earlier?.redeliveredBefore ?? queue.history.value(ago: idle)?.redelivered ?? 0
 
         let hasPolledOnce = queue.latest.emptyPolls > 0 && queue.record.consumedAt == nil && usualPause == 0
-        // No list names a client that holds a message from `basic.get`, so its job can only be judged here.
+        // A client that holds a message from `basic.get` is not listed as a consumer, so `Holder` cannot judge it and
+        // this rule must.
         let isHeldByPoller = !queue.hasConsumers && queue.latest.unacked > 0
-        let least = facts.scaled(hasPolledOnce || isHeldByPoller ? Self.firstPollingPause : Self.minTime)
+        let minIdle = facts.scaled(hasPolledOnce || isHeldByPoller ? Self.firstPollingPause : Self.minTime)
         let usualJob = isHeldByPoller ? queue.history.usualHold : 0
-        let isOverdue = idle >= max(least, Habit.pauseMargin * usualPause, Habit.jobMargin * usualJob)
-        // While a consumer works on its first attempt, that may be a long job. `Holder` judges those.
+        let isOverdue = idle >= max(minIdle, Habit.pauseMargin * usualPause, Habit.jobMargin * usualJob)
+        // A consumer that holds a message on its first delivery may just be running a long job. `Holder` judges that
+        // case.
         let isFirstAttempt =
             queue.hasConsumers && queue.latest.unacked > 0 && queue.latest.redelivered <= redeliveredBefore
         // A consumer that has just arrived has had no time for the messages.
@@ -62,7 +64,8 @@ struct Standstill: Sendable {
         let canExpire = queue.rules.messageTTL != nil || queue.rules.deadLetterExchange != nil
         let jitter = queue.published.change(over: queue.facts.lag)
         let sinceDrained = canExpire ? .infinity : queue.total.notFallenFor(byMoreThan: jitter)
-        // The list of consumers misses one that stays only for seconds, but its redeliveries show that it is counted.
+        // A consumer that stays only for seconds is never listed. But if there are redeliveries, the counters include
+        // that consumer, so they can be trusted.
         let isRetried = queue.history.map(\.redelivered).change(over: queue.facts.patience) > 0
         let witnessed = isRetried ? .infinity : max(queue.countedFor, queue.withoutConsumersFor)
         return (min(waited, progress.unchangedFor, sinceDrained, witnessed), progress.usualPause { $0 > 0 })
@@ -79,9 +82,9 @@ struct Standstill: Sendable {
 
 /// Nothing leaves a delay queue whose messages have their own expirations.
 struct DelayStandstill: Sendable {
-    /// Shorter pauses come from delays that differ a little.
+    /// The shortest pause that counts as a standstill. Shorter pauses occur when the messages' delays differ a little.
     private static let minTime: Seconds = 90
-    /// Messages have really left the queue if their count is this many times the error margin of its figures.
+    /// The count of departed messages must exceed its error margin by this factor to prove that any have left.
     private static let flowMargin = 2
 
     let seconds: Seconds
@@ -94,29 +97,29 @@ struct DelayStandstill: Sendable {
             return nil
         }
         // The publishes and the length are sampled at different moments, so their difference fluctuates.
-        let left = queue.history.map(\.unread)
+        let departed = queue.history.map(\.unread)
         let slack = queue.unreadSlack(over: facts.lag)
-        let sinceLastLeft = left.duration { $0 >= queue.latest.unread - slack }
+        let sinceLastLeft = departed.duration { $0 >= queue.latest.unread - slack }
         // A late response with older figures makes the queue look shorter by what was published in between.
         let sinceShorter = queue.ready.notFallenFor(byMoreThan: queue.published.change(over: facts.lag))
         seconds = min(sinceShorter, queue.ready.duration { $0 > 0 }, sinceLastLeft)
-        // By Little's law, the wait was the length divided by the rate.
+        // Estimate how long messages used to wait by Little's law: the queue's length divided by its publish rate.
         let length = queue.ready.value(ago: seconds + facts.lag) ?? 0
         let rate = queue.published.rate(over: seconds)
-        let everLeft = queue.latest.unread - (left.value(ago: left.span) ?? 0)
-        let hasFlowed = everLeft > Self.flowMargin * queue.unreadSlack(over: left.span) && rate > 0
+        let everLeft = queue.latest.unread - (departed.value(ago: departed.span) ?? 0)
+        let hasFlowed = everLeft > Self.flowMargin * queue.unreadSlack(over: departed.span) && rate > 0
         usualSeconds = earlier?.usualSeconds ?? (hasFlowed ? Double(length) / rate : nil)
 
         guard seconds >= facts.scaled(Self.minTime) else { return nil }
         guard earlier == nil else { return }
-        // A queue that fills for the first time may have long delays throughout.
+        // If the queue is still filling and no message has left yet, all its messages may simply have long delays.
         let isFilling = usualSeconds == nil && queue.published.unchangedFor < seconds - facts.periods.recent
         guard !isFilling, seconds >= Habit.jobMargin * (usualSeconds ?? 0) else { return nil }
     }
 }
 
 extension QueueFacts {
-    /// 0 if it has a consumer, and infinite if none was ever seen.
+    /// For how long the queue has had no consumer: 0 if it has one now, and infinite if none was ever seen.
     var withoutConsumersFor: Seconds {
         guard !hasConsumers else { return 0 }
         return record.consumedAt.map { history.end - $0 } ?? .infinity

@@ -8,9 +8,9 @@ struct StreamLag: ProblemRule {
     static let layer = Layer.symptom(.waiting)
     static let needs = [Source.streamReaders]
 
-    /// A reader is always about one chunk behind.
+    /// A smaller lag than this is normal, because a reader is always about one chunk behind.
     private static let minLag = 100
-    /// A stream's message count is up to this much older than the lag.
+    /// The stream's message count may have been sampled up to this much earlier than the reader's lag.
     private static let countAge: Seconds = 15
 
     let client: Client?

@@ -30,7 +30,7 @@ struct WorkWaits: ProblemRule {
         }
     }
 
-    /// Nil if the queue shows no sign.
+    /// Nil if the queue shows no sign of this symptom.
     init?(_ queue: QueueFacts) {
         guard queue.latest.total > 0, queue.isServing else { return nil }
         let earlier = queue.facts.symptoms[Self.self, of: queue.object]
@@ -48,7 +48,8 @@ struct WorkWaits: ProblemRule {
         if signs.isEmpty { return nil }
     }
 
-    /// While all is well, a few dead letters are always on their way, so their number must also have stopped falling.
+    /// For how long dead letters have been stuck in the queue; nil if they are not stuck. A few dead letters are always
+    /// in transit, so they count as stuck only if their number has stopped falling.
     private static func keptBackTime(of queue: QueueFacts) -> Seconds? {
         guard queue.record.info?.messagesDeadLettered ?? 0 > 0 else { return nil }
         let kept = queue.history.map(\.keptBack)

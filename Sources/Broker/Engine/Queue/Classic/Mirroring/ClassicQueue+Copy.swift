@@ -29,7 +29,7 @@ extension ClassicQueue {
         return isKept
     }
 
-    /// The leader has removed a message.
+    /// Removes a message from the copy, because the leader has removed it.
     func endCopy(of sequence: UInt64) {
         guard let entry = sorted.remove(sequence) else { return }
         subtractBytes(of: entry)
@@ -37,12 +37,12 @@ extension ClassicQueue {
         node.drop(entry, of: queue)
     }
 
-    /// The leader has removed all messages of a range.
+    /// Removes a range of messages from the copy, because the leader has removed them.
     func endCopies(in range: ClosedRange<UInt64>) {
         for entry in entries(in: range) { endCopy(of: entry.sequence) }
     }
 
-    /// Adds a message of the copy that was recovered from the journal.
+    /// Adds a message that was recovered from the journal to the copy.
     func restoreCopy(_ entry: QueueEntry) {
         sorted.insert(entry)
         addBytes(of: entry)
@@ -70,7 +70,7 @@ extension ClassicQueue {
         if node.store.journal.keepsBytes, queue.isDurable { node.store.journalNewBeginning(of: queue) }
     }
 
-    /// The leader has delivered messages up to an arrival.
+    /// Records that the leader has delivered the messages up to this arrival number.
     func leaderDelivered(upTo arrival: UInt64) { deliveredUpTo = max(deliveredUpTo, arrival) }
 }
 

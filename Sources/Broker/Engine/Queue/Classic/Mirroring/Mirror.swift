@@ -15,7 +15,7 @@ final class Mirror {
         var next = 0
     }
 
-    /// Unowned: not used after `end`, when the queue may be gone.
+    /// This mirror's copy of the queue. It is unowned and must not be used after `end`, when the queue may be gone.
     private unowned let copy: ClassicQueue
     /// Unowned: the node outlives everything it owns.
     private unowned(unsafe) let node: Node
@@ -151,7 +151,8 @@ final class Mirror {
 
     // MARK: Acknowledging
 
-    /// Acknowledges what has been carried out: at once, or when the disk has it.
+    /// Acknowledges the operations applied so far. If any of them wrote to the journal, the acknowledgement waits for
+    /// the disk.
     private func acknowledge() {
         guard hasWritten || pendingWrites > 0 else { return markSafe(lastApplied) }
         hasWritten = false

@@ -26,8 +26,9 @@ extension MirrorLeader {
         return kinds.map { MirrorChange(queue: queue.id, epoch: epoch, kind: $0) }
     }
 
-    /// Whether a mirror that lacks no earlier messages has caught up. From the first call on, new confirms wait for the
-    /// mirror; it is in sync once it also has everything that was confirmed without it.
+    /// Whether a mirror has caught up, given that it lacks no messages from before it joined. The first call makes new
+    /// confirms wait for the mirror. The mirror is in sync once it has also acknowledged all operations from before
+    /// that call.
     private func hasCaughtUp(_ session: MirrorSession) -> Bool {
         if session.joinsAt == nil {
             flushEnded()
@@ -53,8 +54,8 @@ extension MirrorLeader {
     }
 
     /// Whether confirms have waited too long for a mirror that has never answered. This happens when its node is up but
-    /// cannot reach the metadata leader, and so does not learn that it is a mirror. It can rejoin as a new mirror, for
-    /// which confirms do not wait.
+    /// cannot reach the metadata leader, and so does not learn that it is a mirror. The node can rejoin as a new
+    /// mirror, for which confirms do not wait.
     private func isSilent(_ peer: UInt32) -> Bool {
         guard let session = session(peer), session.isCounted, let since = session.silentSince else { return false }
         return mirrors.member.heartbeats - since >= Limits.mirrorSilenceHeartbeats

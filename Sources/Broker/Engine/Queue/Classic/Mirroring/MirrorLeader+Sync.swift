@@ -5,27 +5,28 @@ extension MirrorLeader {
     /// Whether unsynchronised mirrors should be sent the messages that they lack.
     var wantsSync: Bool { isSyncAsked || queue.mirrorPolicy?.synchronisesAutomatically == true }
 
-    /// An operator asks to synchronise the mirrors that lack messages now.
+    /// Handles an operator's request to synchronise the mirrors that lack messages.
     func askForSync() {
         isSyncAsked = true
         mirrors.review()
     }
 
-    /// An operator stops the synchronisation. The mirror is removed and joins again, because a later synchronisation
-    /// would otherwise send it some messages twice.
+    /// Cancels the synchronisation at an operator's request. The mirror is removed and joins again, because a later
+    /// synchronisation would otherwise send it some messages twice.
     func cancelSync() {
         isSyncAsked = false
         if let sync { peerDown(sync.session.node) }
     }
 
-    /// Sends an earlier message to one mirror only.
+    /// Sends one mirror a message from before it joined.
     func send(_ entry: QueueEntry, to session: MirrorSession) {
         node.store.memory.retain(entry.record)
         session.append(lastOperation, content(of: entry), byteCount: Int(entry.bodyBytes))
         noteSending()
     }
 
-    /// Adds an operation that changes nothing: a mirror that acknowledges it has everything before it.
+    /// Adds an operation that changes nothing, and returns its number. A mirror that acknowledges this marker has all
+    /// earlier operations.
     func mark() -> UInt64 {
         hasDelivered = true
         flushEnded()
@@ -33,6 +34,6 @@ extension MirrorLeader {
         return lastOperation
     }
 
-    /// A message has been requeued.
+    /// Tells the running synchronisation, if any, that a message has been requeued.
     func returned(_ entry: QueueEntry) { sync?.returned(entry) }
 }

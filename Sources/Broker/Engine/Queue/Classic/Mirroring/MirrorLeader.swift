@@ -15,18 +15,20 @@ enum MirrorWaiter {
 /// The leader's side of a mirrored queue: a session with each mirror, and the confirms and commits that wait for them.
 ///
 /// Each change of the queue is an operation, numbered from 1 and sent to every mirror in order. A mirror acknowledges
-/// the last operation that it has: on its disk, if the leader would write it to disk. A message is confirmed once all
-/// mirrors in sync have acknowledged its operation. If one of them goes down, all confirms wait until the metadata has
-/// removed it.
+/// the last operation that it has applied. If the leader would write an operation to disk, the mirror does so too
+/// before it acknowledges. A message is confirmed once all mirrors in sync have acknowledged its operation. If one of
+/// them goes down, all confirms wait until the metadata has removed it.
 final class MirrorLeader {
     private enum Phase {
-        /// The epoch has just begun, with these messages. Deliveries wait until the mirrors in sync have reported which
-        /// of them they lack, because a message could not be sent to a mirror once it was delivered.
+        /// This leader has just taken over, and `held` lists its messages. Deliveries wait until the mirrors in sync
+        /// have reported which of these messages they lack, because a message could not be sent to a mirror once it was
+        /// delivered.
         case comparing(held: [ClosedRange<UInt64>])
         case delivering
         /// A new mirror is being sent the messages from before it joined.
         case synchronising(MirrorSync)
-        /// `isDone`: whether the waiting confirms and commits have succeeded.
+        /// This node no longer leads the mirrors. `isDone` says whether the waiting confirms and commits have
+        /// succeeded.
         case ended(isDone: Bool)
     }
 
@@ -35,14 +37,15 @@ final class MirrorLeader {
         let waiter: MirrorWaiter
     }
 
-    /// Owns this object. Not used after `end`: others may keep a leader longer than its queue.
+    /// The queue that owns this object. It must not be used after `end`, because other objects may retain this leader
+    /// longer than the queue.
     unowned let classic: ClassicQueue
     /// Unowned: the node outlives everything it owns.
     unowned(unsafe) let node: Node
     unowned(unsafe) let mirrors: Mirrors
     let epoch: UInt64
     private var phase = Phase.delivering
-    /// Whether a mirror knows of a later leader. This can happen in any phase.
+    /// Whether a mirror knows of a newer leader. This is not a `Phase`, because it can happen in any phase.
     private var isSuperseded = false
     /// Sorted by node number.
     private(set) var sessions: [MirrorSession] = []
@@ -91,8 +94,8 @@ final class MirrorLeader {
     var sync: MirrorSync? { if case .synchronising(let sync) = phase { sync } else { nil } }
     private var hasEnded: Bool { if case .ended = phase { true } else { false } }
 
-    /// A mirror has been compared, or is gone. Deliveries start once the missing messages of all mirrors in sync have
-    /// been queued for sending.
+    /// Called when a mirror's copy has been compared with the leader's, or the mirror is gone. Deliveries start once
+    /// the missing messages of all mirrors in sync have been queued for sending.
     private func mirrorCompared() {
         guard case .comparing = phase, !sessions.contains(where: { $0.isCounted && $0.phase != .streaming }) else {
             return
@@ -101,7 +104,7 @@ final class MirrorLeader {
         classic.resumeDeliveries()
     }
 
-    /// Starts to send a new mirror the earlier messages, one mirror at a time.
+    /// Starts to send a new mirror the messages from before it joined. Only one mirror is synchronised at a time.
     func beginSync() {
         guard case .delivering = phase, queue.pendingGets == 0,
             let session = sessions.first(where: {
@@ -265,8 +268,8 @@ final class MirrorLeader {
         noteSending()
     }
 
-    /// The last message that has left the queue was dead-lettered. Until the dead letter is safe, the mirrors keep the
-    /// message. The record of `letter` must be retained.
+    /// Called when the message just passed to `ended` has been dead-lettered. The mirrors keep the message until its
+    /// dead letter is safely stored. The caller must have retained the record of `letter`.
     func deadLettered(_ entry: QueueEntry, as letter: Publish) {
         if ended.last == entry.sequence { ended.removeLast() }
         node.committing?.awaitMirroredDeadLetter()
@@ -297,7 +300,7 @@ final class MirrorLeader {
         noteSending()
     }
 
-    /// Messages up to an arrival may have been delivered.
+    /// Records, for the mirrors, that the messages up to this arrival number may have been delivered.
     func delivered(upTo arrival: UInt64) {
         guard arrival > delivered else { return }
         delivered = arrival
@@ -341,7 +344,7 @@ final class MirrorLeader {
     /// Whether operations are held back from the mirrors because a transaction is not durable yet.
     var isHoldingBackMirrors: Bool { !open.isEmpty }
 
-    /// The transaction is durable.
+    /// Stops holding back operations for a transaction, which is now durable.
     func letGo(_ end: TransactionEnd) {
         open.removeAll { $0.end === end }
         noteSending()
@@ -353,7 +356,8 @@ final class MirrorLeader {
         isSendScheduled = false
         if sync?.hasReturned == true { continueSync() }
         flushEnded()
-        // The transactions are in the order of their operations.
+        // Send nothing from the oldest open transaction onwards. `open` is sorted by operation, so that is its first
+        // element.
         let limit = open.first?.operation ?? .max
         for session in sessions {
             var frames = Limits.mirrorFramesPerTick
@@ -369,8 +373,8 @@ final class MirrorLeader {
             }
             if session.maySend(below: limit) { noteSending() }
         }
-        // Publishers wait for a mirror that is far behind, but not for one that has never answered: it may not know for a
-        // long time that it is a mirror.
+        // Close the session of a new mirror that is far behind and has never answered. Its backlog would block
+        // publishers, and it may not learn for a long time that it is a mirror.
         for session in sessions
         where !session.hasAnswered && !session.knowsItsRole && !session.isCounted
             && session.backlog > Limits.mirrorBacklogBytes
@@ -393,6 +397,7 @@ final class MirrorLeader {
     // MARK: Replies
 
     func receive(_ frame: ClusterFrame, _ header: MirrorHeader, from peer: UInt32) throws(ClusterFrame.Failure) {
+        // A silent mirror has answered at last. Its old session was closed, so open a new one.
         if let place = silent.firstIndex(of: peer) {
             silent.remove(at: place)
             openMissing()
@@ -413,6 +418,7 @@ final class MirrorLeader {
             if sync?.session === session { continueSync() }
             return
         }
+        // Any other reply lists the messages that the mirror lacks.
         guard session.phase == .comparing, let missing = MirrorRanges.decode(payload) else { throw .malformed }
         session.phase = .fetching
         copy(missing.flatMap { classic.entries(in: $0) }, to: session)
@@ -433,18 +439,18 @@ final class MirrorLeader {
         guard !cold.isEmpty else { return stream(warm, to: session) }
         classic.fetch(cold) { [self, warm] fetch in
             var warm = warm
-            var again: [QueueEntry] = []
-            for (place, known) in cold.enumerated() {
+            var toRetry: [QueueEntry] = []
+            for (place, requested) in cold.enumerated() {
                 // The message may have been removed meanwhile, and its journal record with it.
-                guard !queue.isDeleted, let entry = classic.entry(known.sequence) else { continue }
-                if !entry.isCold || entry.location != known.location {
+                guard !queue.isDeleted, let entry = classic.entry(requested.sequence) else { continue }
+                if !entry.isCold || entry.location != requested.location {
                     // The queue has read it back, or compaction has moved it.
-                    again.append(entry)
+                    toRetry.append(entry)
                 } else if let read = classic.warmed(entry, from: fetch, place) {
                     warm.append(read)
                 }
             }
-            copy(again, after: warm, to: session)
+            copy(toRetry, after: warm, to: session)
         }
     }
 
@@ -472,7 +478,7 @@ final class MirrorLeader {
     /// Waits until the mirrors in sync have acknowledged all operations so far.
     func wait(_ waiter: MirrorWaiter) {
         if case .ended(let isDone) = phase { return notify(waiter, isDone: isDone) }
-        // A transaction's acknowledgements must reach the mirrors too.
+        // Turn pending removals into operations first, so that a commit also waits for its acks to reach the mirrors.
         if case .commit = waiter { flushEnded() }
         waiting.append(Waiting(operation: lastOperation, waiter: waiter))
         release()

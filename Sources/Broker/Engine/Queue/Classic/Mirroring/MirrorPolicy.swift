@@ -17,8 +17,8 @@ struct MirrorPolicy: Hashable, Sendable {
     /// `ha-promote-on-failure`: whether a mirror that is not in sync may become the leader if none in sync can.
     /// RabbitMQ's default is `always`; here it is off, so that messages are lost only if a policy allows it.
     var promotesUnsynchronised = false
-    /// `ha-promote-on-shutdown`: the same after a clean stop of the leader's node, which will come back with all
-    /// messages.
+    /// `ha-promote-on-shutdown`: whether a mirror that is not in sync may become the leader after a clean stop of the
+    /// leader's node, even though that node still has all messages.
     var promotesUnsynchronisedOnShutdown = false
     /// `ha-sync-mode`: whether a new mirror is sent the messages from before it joined.
     var synchronisesAutomatically = false

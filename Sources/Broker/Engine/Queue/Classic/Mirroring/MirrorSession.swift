@@ -8,7 +8,7 @@ final class MirrorSession {
     /// An operation that has not been sent.
     struct Item {
         enum Content {
-            /// Held by one reference.
+            /// A new message. The item holds one reference to the record.
             case message(RecordPosition, sequence: UInt64, wallExpiry: UInt64, flags: UInt8)
             case ended([UInt64])
             case endedRanges([ClosedRange<UInt64>])
@@ -49,9 +49,10 @@ final class MirrorSession {
     var knowsItsRole = false
     /// The mirror is in sync once it has acknowledged this operation.
     var joinsAt: UInt64?
-    /// Messages from before the mirror joined that are still in the queue, and their highest possible arrival. As long
-    /// as there are any, the mirror is not in sync.
+    /// The number of messages from before the mirror joined that are still in the queue. As long as there are any, the
+    /// mirror is not in sync.
     var predating = 0
+    /// The highest arrival number that a message counted in `predating` can have.
     var predatesThrough: UInt64 = 0
     private var items = Deque<Item>()
     /// The approximate number of bytes waiting to be sent.
@@ -90,7 +91,8 @@ final class MirrorSession {
         }
     }
 
-    /// The mirror has acknowledged everything up to an operation; false if there is no such operation yet.
+    /// Records that the mirror has acknowledged everything up to `operation`. Returns false if that is beyond `last`,
+    /// the leader's latest operation.
     func acknowledge(_ operation: UInt64, through last: UInt64) -> Bool {
         guard operation <= last else { return false }
         hasAnswered = true
@@ -105,7 +107,8 @@ final class MirrorSession {
     /// Counts all operations that have been sent as acknowledged; `last` is the leader's last one.
     func acknowledgeSent(through last: UInt64) {
         guard phase == .streaming else { return }
-        // Messages that the mirror lacked at the start of the session have the operation 0.
+        // Everything before the first unsent item has been sent. `max` prevents an underflow, because messages that the
+        // mirror lacked at the start of the session have operation number 0.
         acknowledged = max(acknowledged, items.first.map { max($0.operation, 1) - 1 } ?? last)
     }
 
@@ -163,6 +166,7 @@ final class MirrorSession {
             let shape = MessageRecord.shape(of: memory)
             if !hasBegunChunked {
                 begin(.message)
+                // For a chunked message, leave out the body's 8-byte id; see `MirrorOperation.Kind.message`.
                 let count = shape.journaledBytes - (shape.isChunked ? 8 : 0)
                 MirrorOperation.Message(sequence: sequence, wallExpiry: wallExpiry, flags: flags, size: count)
                     .encode(into: &bytes)
@@ -170,7 +174,7 @@ final class MirrorSession {
                 hasBegunChunked = shape.isChunked
             }
             guard shape.isChunked else { break }
-            // One chunk fills about one frame.
+            // Write only one chunk per call, because a chunk fills about one frame.
             guard let chunk = node.store.bodies.chunkMemory(nextChunk, of: record, shape, ready: { _ in ready() })
             else {
                 isFetchingChunk = true

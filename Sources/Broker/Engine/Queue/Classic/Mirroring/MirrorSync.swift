@@ -10,10 +10,11 @@ final class MirrorSync {
     private let queue: Queue
     private let classic: ClassicQueue
     private let node: Node
-    /// Messages that have been sent and are still in the queue.
+    /// The sequences of the messages that have been sent to the mirror and are still in the queue.
     private var copied: Set<UInt64> = []
-    /// Messages that clients settled before all unacknowledged ones had been read. This includes requeued messages,
-    /// which are either sent as ready messages or have been purged.
+    /// The sequences of deliveries that clients settled before the sync had sent all unacknowledged messages, so that
+    /// it skips them. Requeued messages are included, because they are either sent as ready messages or have been
+    /// purged.
     private var settled: Set<UInt64> = []
     private var scannedUpTo: UInt64 = 0
     private var isReading = false
@@ -40,7 +41,7 @@ final class MirrorSync {
 
     // MARK: Copying
 
-    /// Sends what the mirror has room for; returns whether the mirror has everything.
+    /// Sends as many messages as the mirror's window allows. Returns whether the mirror has acknowledged all messages.
     func proceed() -> Bool {
         guard !isOver, !isReading else { return false }
         while !requeued.isEmpty, session.backlog < Limits.mirrorWindowBytes {
@@ -70,7 +71,8 @@ final class MirrorSync {
             return false
         }
         if let lastOperation { return session.acknowledged >= lastOperation }
-        // A closed channel requeues its deliveries over several ticks, so more may still arrive.
+        // A closed channel requeues its deliveries over several ticks, so wait until every message from before the
+        // mirror joined has been sent.
         if hasSentUnacked, requeued.isEmpty, copied.count >= session.predating { lastOperation = leader.mark() }
         return false
     }
@@ -79,8 +81,8 @@ final class MirrorSync {
     private func sendUnacked() {
         isReading = true
         var cold: [QueueEntry] = []
-        // This takes several ticks. A message in memory is sent at once, because it may be moved or removed in the
-        // meantime.
+        // Visiting the deliveries takes several ticks. A message that is in memory is sent at once, because it may be
+        // moved or removed before the visit ends.
         func sendOrCollect(_ entry: QueueEntry) {
             if entry.isCold { cold.append(entry) } else { copy(entry) }
         }
@@ -124,7 +126,7 @@ final class MirrorSync {
     ///   - isMissingAFailure: Whether a message that is missing at its location means a failure of the disk.
     ///   - current: Returns a message's current entry; nil if the message has been removed, and perhaps its journal
     ///     record with it.
-    ///   - completed: Called when they have been read from the journal, with whether that was all of them.
+    ///   - completed: Called after the messages have been read from the journal, with whether all were found.
     private func read(
         _ entries: [QueueEntry], isMissingAFailure: Bool, _ current: @escaping (QueueEntry) -> QueueEntry?,
         completed: @escaping (Bool) -> Void = { _ in }
@@ -185,7 +187,7 @@ final class MirrorSync {
         if !hasSentUnacked { settled.insert(entry.sequence) }
         guard entry.isCold else { return copy(entry) }
         guard entry.arrival <= session.predatesThrough, !copied.contains(entry.sequence) else { return }
-        // It is among the ready messages now, which may have been read already.
+        // The message is ready again, but the scan of the ready messages may already have passed its position.
         requeued.append(entry)
         leader.noteSending()
     }

@@ -9,7 +9,7 @@ final class MirroredDeadLetter {
     private let sequence: UInt64
     private let queue: Queue
     private let leader: MirrorLeader
-    /// The dead letter. Its record is retained.
+    /// The dead letter. This object holds a reference to its record, in case it must be published again.
     private let letter: Publish
     /// The leaders of the target queues whose mirrors may still lack the dead letter. `next` is the one currently
     /// waited for.
@@ -38,12 +38,13 @@ final class MirroredDeadLetter {
         if let commit { leader.wait(.commit(commit)) }
     }
 
-    /// Sends the dead letter to the queue's current leader, which may get it twice.
+    /// Sends the dead letter to the current leader of the target queue, which may then have it twice.
     private func publishAgain() {
         // Wait until this node has applied all metadata changes that arrived together.
         leader.node.later(
             .control { [self] node in
-                // If another node leads the message's own queue too, it has the message, and no dead letter is needed.
+                // If the source queue has a new leader too, that leader still has the original message, so no dead
+                // letter is needed.
                 guard queue.isLocal, let target = next?.queue else {
                     awaited = []
                     goOn(isDone: true)

@@ -53,10 +53,10 @@ final class Mirrors {
 
     // MARK: Nodes
 
-    /// Whether a node counts as down. After this node's start, the others get time to connect.
+    /// Whether a peer counts as down. Just after this node has started, peers get a grace period in which to connect.
     func isDown(_ peer: UInt32, at time: UInt64) -> Bool { !member.isUp(peer) && (downFrom[peer] ?? 0) <= time }
 
-    /// A node with its current incarnation, if it is up.
+    /// The given node together with its current incarnation; nil if the node is not up.
     func upHome(_ node: UInt32) -> QueueHome? {
         node == member.configuration.node ? member.home : member.upHomes.first { $0.node == node }
     }
@@ -90,7 +90,7 @@ final class Mirrors {
         node.topology.queues.slots.compactMap { $0 }.filter { $0.mirroring != nil }
     }
 
-    /// The queues have been restored from the journal, or the node reaches a majority again.
+    /// Called when the queues have been restored from the journal, and whenever this node can reach a majority again.
     func caughtUp() {
         if !isRestored {
             isRestored = true
@@ -141,14 +141,14 @@ final class Mirrors {
         try mirror.receive(kind, header, payload.dropFirst(MirrorHeader.byteCount), from: peer)
     }
 
-    /// Hands the waiting frames to their mirrors, as far as this node's metadata has caught up.
+    /// Hands the waiting frames to their mirrors, stopping at frames that refer to metadata not yet applied here.
     private func dispatchWaiting() {
         mayDispatchWaiting = false
         for id in waiting.keys.sorted() {
             var frames = waiting.removeValue(forKey: id) ?? []
             while let next = frames.first {
                 let isTaken = next.payload.withUnsafeBytes { payload in
-                    // The header was readable when the frame came.
+                    // The header was validated on arrival, so only the index check can fail here.
                     guard let header = MirrorHeader(payload), node.topology.index >= header.index else { return false }
                     do throws(ClusterFrame.Failure) {
                         try dispatch(next.kind, id, payload, header, from: next.peer)
@@ -164,7 +164,7 @@ final class Mirrors {
         }
     }
 
-    /// A waiting frame may be usable now.
+    /// Makes the next tick retry the frames in `waiting`, because a mirror here may be able to accept them now.
     func noteFeeding() { mayDispatchWaiting = true }
 
     func noteSending(_ leader: MirrorLeader) { sending.append(leader) }
@@ -181,6 +181,7 @@ final class Mirrors {
         let leaders = sending
         sending.removeAll(keepingCapacity: true)
         for leader in leaders { leader.send() }
+        // Publishers are paused when a mirror's backlog exceeds the limit, and resume once all are down to half of it.
         if node.isMirrorBehind {
             let isStillBehind = mirroredQueues.contains {
                 ($0.mirrorLeader?.backlog ?? 0) > Limits.mirrorBacklogBytes / 2
@@ -199,8 +200,8 @@ final class Mirrors {
 
     // MARK: Deliveries
 
-    /// Permanently marks the deliveries that clients still hold from this node's earlier terms as a queue's leader.
-    /// Their flag alone distinguishes them only from deliveries of the following term; see `QueueEntry.oddTerm`.
+    /// Permanently marks as stale the unacknowledged deliveries that this node made in an earlier term as a queue's
+    /// leader. `QueueEntry.oddTerm` is not enough, because that single bit has the same value again two terms later.
     func disownDeliveries() {
         guard !isDisowning else { return mustDisownAgain = true }
         isDisowning = true
@@ -218,7 +219,7 @@ final class Mirrors {
 
     // MARK: Placement
 
-    /// Reviews the mirrors of all queues in the next tick.
+    /// Schedules a check, in the next tick, of whether any queue needs different mirrors or a new leader.
     func review() { reviewAt = 0 }
 
     /// When a tick is due even if nothing happens.
@@ -258,6 +259,7 @@ final class Mirrors {
         if isUnsettled || !changes.isEmpty { reviewAt = reviewAt ?? time + Limits.mirrorReviewNanoseconds }
     }
 
+    /// Proposes the changes to the metadata log, except those that were proposed only recently.
     private func request(_ changes: [MirrorChange], at time: UInt64) {
         // Requests that are no longer wanted are forgotten.
         var kept: [MirrorChange: UInt64] = [:]
@@ -313,7 +315,7 @@ final class Mirrors {
         return placement(policy, leader: mirroring.leader.node, known: mirroring.mirrors.map(\.node))
     }
 
-    /// The first mirrors of a new queue: nodes that are up.
+    /// Chooses the initial mirrors of a new queue according to its policy, leaving out nodes that are down.
     func beginning(_ settings: QueueDefinition, _ name: String, in host: String) -> [QueueHome] {
         guard !settings.isQuorum, settings.exclusiveOwner == nil, let home = settings.home,
             let policy = node.mirrorPolicy(ofQueue: name, in: host)

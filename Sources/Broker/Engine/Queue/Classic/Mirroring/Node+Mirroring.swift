@@ -13,8 +13,8 @@ extension Node {
         queue.mirroringChanged(to: mirroring)
     }
 
-    /// A node has restarted: it no longer counts as a mirror of the queues whose messages it has lost, and may stop
-    /// being their leader. Call this before the node's transient queues are deleted.
+    /// A node has restarted: it no longer counts as a mirror of the queues whose messages it has lost, and a mirror may
+    /// take over the queues that it led. Call this before the node's transient queues are deleted.
     ///
     /// - Parameter up: The other nodes that were up at that time.
     func mirrorsStarted(on started: QueueHome, up: [QueueHome], hasLostData: Bool, at index: UInt64) {
@@ -25,11 +25,11 @@ extension Node {
             else { continue }
             queue.mirroringChanged(to: after)
         }
-        // The node's mirrors may lead from now on.
+        // The mirrors on the restarted node can be promoted from now on, so check whether any queue needs one.
         cluster?.mirrors.review()
     }
 
-    /// A node has gone down: transient queues that it led get a mirror as the leader.
+    /// Promotes a mirror of each transient queue that was led by a node that has gone down.
     func mirrorsEnded(on home: QueueHome, at index: UInt64) {
         for queue in queuesByAge where !queue.isDurable {
             guard let mirroring = queue.mirroring, mirroring.leader.node == home.node,
@@ -39,7 +39,7 @@ extension Node {
         }
     }
 
-    /// A queue has been declared, with or without mirrors.
+    /// Sets up the mirrors of a newly declared queue, if it is to have any.
     func beginMirrors(of queue: Queue) {
         guard let cluster, queue.mayBeMirrored else { return }
         if let home = queue.settings.home, !queue.settings.mirrors.isEmpty {

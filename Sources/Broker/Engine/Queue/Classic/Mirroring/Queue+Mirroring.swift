@@ -7,7 +7,7 @@ extension Queue {
     /// queue has members of its own (RabbitMQ, "Classic Queue Mirroring").
     var mayBeMirrored: Bool { !settings.isQuorum && settings.exclusiveOwner == nil && !isDeleted }
 
-    /// The mirroring of a queue that has never had mirrors: its home leads alone.
+    /// The mirroring of a queue that has never had mirrors: its home node is the leader, and there are no mirrors.
     var initialMirroring: QueueMirroring? { settings.home.map { QueueMirroring(leader: $0, index: id) } }
 
     /// The node that holds the queue's messages.
@@ -35,7 +35,7 @@ extension Queue {
         case (nil, true): becomeLeader(from: old)
         case (let classic?, true) where old?.epoch != new.epoch:
             classic.endLeading(isDone: false)
-            // Another node may have led in between.
+            // Another node may have led the queue in between and delivered messages, so mark all as redelivered.
             classic.markAll()
             beginMirroring()
         case (let classic?, true):
@@ -52,7 +52,7 @@ extension Queue {
     func beginMirroring() {
         guard let mirroring, let mirrors = mirrorsOfNode else { return }
         guard let classic else { return follow(in: mirrors) }
-        // Arrivals of this epoch are higher than any before.
+        // Number new messages from this epoch's floor, so that their arrival numbers exceed those of earlier epochs.
         classic.hasSeen(mirroring.arrivalFloor)
         lead(classic, in: mirrors)
     }
@@ -81,7 +81,7 @@ extension Queue {
         }
     }
 
-    /// This node no longer leads the queue. It discards its messages: only the new leader's contents count.
+    /// This node no longer leads the queue. It discards its messages, because the new leader's copy is authoritative.
     private func standDown(_ classic: ClassicQueue, for leader: UInt32, in mirrors: Mirrors) {
         classic.endLeading(isDone: false)
         if unackedCount > 0 { mirrors.disownDeliveries() }
@@ -122,12 +122,12 @@ extension Queue {
         }
         copy.noteLength()
         if copy.hasExpiring { copy.expiryIsDue() }
-        // Only the old leader knew when the queue was last used: count from now.
+        // Only the old leader knew when the queue was last used, so restart the queue's `x-expires` timer.
         copy.touch()
         copy.resumeDeliveries()
     }
 
-    /// The queue is deleted.
+    /// Stops leading or mirroring a queue that has been deleted, and answers the requests that waited for the deletion.
     func endMirroring() {
         stored?.endLeading(isDone: true)
         stored?.mirror.take()?.end()
@@ -136,8 +136,8 @@ extension Queue {
         for (origin, answer) in waiting { node.answer(origin, answer) }
     }
 
-    /// Whether a delivery is from an earlier term of this node as the leader. Settling it has no effect: the message is
-    /// in the current leader's contents.
+    /// Whether a delivery is from an earlier term of this node as the leader. Settling such a delivery has no effect,
+    /// because the current leader has its own copy of the message.
     @inline(__always)
     func isStale(_ entry: QueueEntry) -> Bool {
         guard mirroring != nil, !isDeleted else { return false }
@@ -154,8 +154,8 @@ extension Queue {
         return true
     }
 
-    /// A leader has accepted a consumer. If the leader has changed meanwhile, moves the consumer to the current one.
-    /// Another node does that for its own clients.
+    /// Called when a leader has accepted a consumer. If the leader has changed meanwhile, moves the consumer to the
+    /// current leader. A consumer that came over a relay is skipped, because its client's node moves it.
     func accepted(_ consumer: Consumer) {
         guard !consumer.channel.connection.isRelay, let relayed, keeps(consumer) else {
             return

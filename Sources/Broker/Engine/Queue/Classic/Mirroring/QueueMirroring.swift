@@ -17,8 +17,8 @@ struct QueueMirroring: Hashable, Sendable {
     /// The mirrors that lack messages, oldest first.
     var unsynchronised: [JoiningMirror] = []
 
-    /// Number of low bits in an arrival that count messages; the bits above are the epoch. So two messages of a queue
-    /// never have the same sequence, even under different leaders.
+    /// The position of the epoch within an arrival number (see `QueueEntry.sequence`); the bits below it count
+    /// messages. This keeps the sequences of a queue's messages unique even across leaders.
     static let epochShift: UInt64 = 40
 
     /// The first epoch of a queue.
@@ -38,8 +38,8 @@ struct QueueMirroring: Hashable, Sendable {
     func isMirror(_ node: UInt32) -> Bool { mirrors.contains { $0.node == node } }
     func isInSync(_ node: UInt32) -> Bool { inSync.contains { $0.node == node } }
 
-    /// The arrivals of this epoch are higher than this. An arrival has room for 16,383 epochs; later leaders continue
-    /// from the last arrival that they know.
+    /// All arrival numbers assigned in this epoch are higher than this value. An arrival number has room for only
+    /// 16,383 epochs, so later leaders continue from the last arrival number that they know.
     var arrivalFloor: UInt64 { min(epoch, QueueEntry.arrival(of: .max) >> Self.epochShift) << Self.epochShift }
 
     // MARK: Changes
@@ -67,11 +67,11 @@ struct QueueMirroring: Hashable, Sendable {
         return true
     }
 
-    /// A node has restarted, and may have lost messages. If it led the queue, the oldest mirror in sync that was up
-    /// then becomes the leader, because it also has the transient messages; the restarted node becomes an empty mirror
-    /// (RabbitMQ, "Classic Queue Mirroring": the leader's process has died). Without such a mirror, the node leads
-    /// again with the messages on its disk. If the disk has lost some, it does so only if there is no other mirror in
-    /// sync. Nil if no node has the queue any more.
+    /// Returns the leader and mirrors after a node has restarted and may have lost messages; nil if no node has the
+    /// queue any more. If the restarted node was the leader, the oldest in-sync mirror that was up takes over, because
+    /// that mirror also has the transient messages. The restarted node then becomes an empty mirror (RabbitMQ, "Classic
+    /// Queue Mirroring": the leader's process has died). Without such a mirror, the restarted node leads again with the
+    /// messages on its disk, unless it has lost data and another mirror is in sync.
     func afterStart(
         of started: QueueHome, isDurable: Bool, hasLostData: Bool, up: [QueueHome], at index: UInt64
     ) -> QueueMirroring? {
@@ -84,7 +84,8 @@ struct QueueMirroring: Hashable, Sendable {
         guard isEarlier(leader) else { return after }
         var mirror = after.inSync.first(where: up.contains)
         if mirror == nil, !isDurable || hasLostData, let eldest = after.inSync.first {
-            // The mirror may have restarted too: it still has the messages on its disk.
+            // The mirror may have restarted too. For a durable queue it still has the messages on its disk, so use its
+            // current incarnation.
             mirror = isDurable ? up.first { $0.node == eldest.node } ?? eldest : eldest
         }
         guard let next = mirror ?? (isDurable ? started : nil) else { return nil }

@@ -1,8 +1,8 @@
 /// The unacknowledged deliveries of a consumer, by their sequences.
 ///
-/// They are in blocks of 32 sequences, with a bit for each delivery that is held. A block is freed with its last
-/// delivery, so an old delivery keeps one block and not all later ones, and a range that is settled twice is skipped
-/// quickly.
+/// The deliveries are stored in blocks of 32 consecutive sequences, with a bitmap of those that are still held. A block
+/// is freed with its last delivery, so one old delivery keeps only its own block in memory. The bitmaps also make it
+/// quick to skip a range that has already been settled.
 struct HeldDeliveries: ~Copyable {
     private struct Block {
         /// The block's first sequence, divided by 32.
@@ -17,10 +17,11 @@ struct HeldDeliveries: ~Copyable {
     /// The number of empty blocks that may accumulate before they are removed.
     private static var maxEmptyBlocks: Int { 64 }
 
-    /// By ascending number. All blocks before `first` are empty, and others may be too.
+    /// The blocks, sorted by number. All blocks before index `first` are empty, and later ones may be too.
     private var blocks: ContiguousArray<Block> = []
     private var first = 0
     private var emptyBlockCount = 0
+    /// The storage of one emptied block, kept for the next block to save an allocation.
     private var spare: UnsafeMutablePointer<QuorumEntry>?
     private(set) var count = 0
 
@@ -92,7 +93,7 @@ struct HeldDeliveries: ~Copyable {
         return (place, slot)
     }
 
-    /// The first block of that number or a higher one.
+    /// The index of the first block whose number is at least `number`.
     private func search(_ number: UInt64) -> Int {
         // Usually no block in between has been removed, so the index follows from the block's number.
         let guess = number - blocks[first].number
@@ -113,7 +114,7 @@ struct HeldDeliveries: ~Copyable {
         let entries = spare ?? .allocate(capacity: Self.slotCount)
         spare = nil
         if let last = blocks.indices.last, blocks[last].number == number {
-            // The block was emptied before the last of its sequences came.
+            // The last block was emptied and freed before all its sequences had been used, so give it storage again.
             emptyBlockCount -= 1
             blocks[last].entries = entries
         } else {

@@ -35,8 +35,8 @@ struct QuorumBatch {
     static let rangeBytes = 12
     private static let timeOffset = 32
     private static let countOffset = 4
-    /// A batch that is larger takes no more commands. So it holds one large message at most, and fits into a frame
-    /// between nodes.
+    /// Once a batch exceeds this size, no more commands are added to it. So a batch holds at most one large message,
+    /// and fits into a frame between nodes.
     static let fullBytes = 1_048_576
     /// Command numbers stay below this limit, so that arithmetic on them cannot overflow.
     static let numberLimit: UInt64 = 1 << 62
@@ -45,13 +45,14 @@ struct QuorumBatch {
     enum Kind: UInt8 {
         case enqueue = 1
         case attach, detach, end, settle, get, purge, deleteIf
-        /// Only from the leader itself.
+        /// Only the leader may send these commands.
         case nodeDown, tick, limit
-        /// Messages of transactions of one node.
+        /// Carries the messages and settlements of transactions that one node has committed.
         case transactions
-        /// Only from the leader itself.
+        /// Only the leader may send this command.
         case deadLettersTaken
-        /// From the clients' nodes: deliveries that a transaction is about to settle.
+        /// Sent by a client's node. `prepare` reserves the deliveries that a transaction is about to settle, and
+        /// `abort` requeues them.
         case prepare, abort
     }
 
@@ -60,12 +61,14 @@ struct QuorumBatch {
         static let persistent: UInt8 = 1
         static let expires: UInt8 = 2
         static let needsRoom: UInt8 = 4
-        /// Logs of earlier versions have `transactions` without this flag.
+        /// For `transactions`: a queue that refuses publishes must not drop its oldest messages to make room. Logs
+        /// written by earlier versions lack this flag.
         static let keepsOldest: UInt8 = 1
         static let exclusive: UInt8 = 1
         static let automaticAck: UInt8 = 2
         static let known: UInt8 = 4
-        /// Logs of earlier versions have `detach`, `end` and `nodeDown` without these flags.
+        /// `delivered` is for `detach` and `end`, and `failure` is for `nodeDown`. Logs written by earlier versions
+        /// lack these two flags.
         static let delivered: UInt8 = 1
         static let failure: UInt8 = 1
         static let ifUnused: UInt8 = 1
@@ -118,8 +121,8 @@ struct QuorumBatch {
         return byteCount
     }
 
-    /// Appends a message in the format of the journal. It expires after `lifetime` milliseconds. With `needsRoom` a full
-    /// queue refuses the message in every overflow mode.
+    /// Enqueues a message, given in the journal's format. It expires after `lifetime` milliseconds. With `needsRoom` a
+    /// full queue refuses the message in every overflow mode.
     mutating func enqueue(
         _ message: UnsafeRawBufferPointer, isPersistent: Bool, lifetime: UInt64? = nil, needsRoom: Bool = false
     ) {
@@ -130,7 +133,7 @@ struct QuorumBatch {
         bytes.append(contentsOf: message)
     }
 
-    /// Appends a consumer. Its tag has at most 255 bytes, and prefetch 0 means no limit.
+    /// Subscribes a consumer. Its tag has at most 255 bytes, and prefetch 0 means no limit.
     mutating func attach(
         _ consumer: UInt64, tag: some Collection<UInt8>, prefetch: UInt32, isExclusive: Bool = false,
         isAutomaticAck: Bool = false, priority: Int32 = 0
@@ -143,11 +146,12 @@ struct QuorumBatch {
         bytes.append(contentsOf: tag)
     }
 
-    /// A consumer takes no more deliveries and keeps what it holds, up to the last sequence that has reached its client.
+    /// Stops deliveries to a consumer. It keeps its unacknowledged deliveries up to sequence `last`, the last one that
+    /// reached its client. Later ones are requeued.
     mutating func detach(_ consumer: UInt64, delivered last: UInt64? = nil) { end(.detach, consumer, last) }
 
-    /// A consumer ends: its deliveries are requeued. Those after the last sequence that has reached its client do not
-    /// count as returned.
+    /// Removes a consumer and requeues its deliveries. Those after sequence `last` never reached the client, so they do
+    /// not count towards the delivery limit.
     mutating func end(_ consumer: UInt64, delivered last: UInt64? = nil) { end(.end, consumer, last) }
 
     private mutating func end(_ kind: Kind, _ consumer: UInt64, _ last: UInt64?) {
@@ -171,6 +175,7 @@ struct QuorumBatch {
 
     /// Appends ranges of a consumer's sequences to the command that has just begun.
     mutating func write(_ ranges: some Collection<ClosedRange<UInt64>>, of consumer: UInt64) {
+        // The last four bytes are the command's size field, which is filled in below with the number of ranges.
         let place = bytes.count - 4
         bytes.appendNumber(consumer)
         var written: UInt32 = 0
@@ -187,8 +192,9 @@ struct QuorumBatch {
         patch(written, at: place)
     }
 
-    /// Gets one message for a pseudo-consumer, which the first `get` creates. With `isKnown` it must exist already: if
-    /// it has been removed, a new one would use the same sequences for other deliveries.
+    /// Performs a `basic.get`. A pseudo-consumer holds the delivery, and the first `get` creates that consumer. With
+    /// `isKnown`, the command fails instead of recreating a removed pseudo-consumer, because the new one would reuse
+    /// the same sequences for other deliveries.
     mutating func get(_ consumer: UInt64, isAutomaticAck: Bool, isKnown: Bool = false) {
         begin(.get, flags: (isAutomaticAck ? Flags.automaticAck : 0) | (isKnown ? Flags.known : 0))
         bytes.appendNumber(consumer)
@@ -202,7 +208,7 @@ struct QuorumBatch {
         begin(.deleteIf, flags: (unused ? Flags.ifUnused : 0) | (empty ? Flags.ifEmpty : 0))
     }
 
-    /// A node's incarnation, and those before, are gone; from the leader only.
+    /// Ends the consumers of a node's given incarnation and of all earlier ones. Only the leader sends this command.
     mutating func nodeDown(_ node: UInt32, incarnation: UInt64) {
         begin(.nodeDown, flags: Flags.failure, size: node)
         bytes.appendNumber(incarnation)
@@ -217,7 +223,7 @@ struct QuorumBatch {
         limits.append(to: &bytes)
     }
 
-    /// Dead letters up to a number have reached their targets; from the leader only.
+    /// Records that the dead letters up to `number` have reached their targets. Only the leader sends this command.
     mutating func deadLettersTaken(upTo number: UInt64) {
         begin(.deadLettersTaken)
         bytes.appendNumber(number)

@@ -34,7 +34,7 @@ struct QuorumCommand {
     let flags: UInt8
     let small: UInt16
     let size: UInt32
-    /// Where the data after the first 8 bytes is in the batch, and its size.
+    /// The offset in the batch and the size of the command's data, which follows its 8-byte header.
     let offset: Int
     let byteCount: Int
 
@@ -89,8 +89,8 @@ struct QuorumCommand {
         laterFields(batch, skipping: Int(size) * QuorumBatch.rangeBytes).rest.firstNumber ?? 0
     }
 
-    /// The last sequence that has reached the client of a consumer that is detached or ends. In logs of earlier
-    /// versions, all deliveries count as having reached it.
+    /// For `detach` and `end`: the sequence of the last delivery that reached the client. Logs of earlier versions do
+    /// not record it, so all deliveries count as having reached the client.
     func lastDelivered(_ batch: UnsafeRawBufferPointer) -> UInt64 {
         flags & QuorumBatch.Flags.delivered != 0 ? laterFields(batch).rest.firstNumber ?? 0 : .max
     }

@@ -11,7 +11,8 @@ final class QuorumConsumer: Ranked {
     let isExclusive: Bool
     let isAutomaticAck: Bool
     let priority: Int32
-    /// A pseudo-consumer: it holds the deliveries of `basic.get` and is never in the rotation.
+    /// Whether this is a pseudo-consumer, which only holds deliveries for `basic.get` or for a prepared transaction and
+    /// is never in the rotation.
     let isForGets: Bool
 
     @exclusivity(unchecked) var isCancelled = false
@@ -42,7 +43,7 @@ final class QuorumConsumer: Ranked {
     var hasCredit: Bool { prefetch == 0 || held.count < Int(prefetch) }
 }
 
-/// How much of what a consumer holds was delivered again.
+/// The result of resending a consumer's unacknowledged deliveries: whether all of them were sent.
 enum Redelivery {
     /// The consumer does not exist: its deliveries have been requeued.
     case unknown
@@ -55,7 +56,7 @@ enum Redelivery {
 enum QuorumReturn {
     /// The client has requeued it, or has ended without settling it.
     case client
-    /// It may not have reached the client. It still counts as redelivered: later messages may have been delivered
-    /// meanwhile.
+    /// The delivery may not have reached the client. The message is still marked as redelivered, because later messages
+    /// may have been delivered meanwhile.
     case lost
 }

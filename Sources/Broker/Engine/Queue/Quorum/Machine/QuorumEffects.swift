@@ -35,9 +35,10 @@ struct QuorumEffects {
         let second: UInt64
     }
 
-    /// All commands of the node up to the number have been applied; see `QuorumMachine.refusals`.
+    /// For each sending node, the last command that has been applied. Publishes up to that command may still have been
+    /// refused; see `QuorumMachine.refusals`.
     private(set) var confirmed: [Place] = []
-    /// A batch was not applied, because commands before it are missing: the number of the first of them.
+    /// For each batch that was skipped because earlier commands are missing, the first missing command.
     private(set) var gaps: [Place] = []
     private(set) var deliveries: [Delivery] = []
     private(set) var answers: [Answer] = []
@@ -46,7 +47,7 @@ struct QuorumEffects {
     private(set) var ended: [(node: UInt32, incarnation: UInt64, consumer: UInt64)] = []
     /// The batches that contain the messages.
     private(set) var batches: [[UInt8]] = []
-    /// Which of the machine's batches was added last.
+    /// The `QuorumBatchTable` slot of the last element of `batches`, so that consecutive deliveries can share it.
     private var lastSlot: UInt32?
 
     var isEmpty: Bool {
@@ -73,7 +74,8 @@ struct QuorumEffects {
 
     // MARK: For the machine
 
-    /// Another entry begins: the machine may have reused the slots of its batches.
+    /// Call this before each log entry. It clears `lastSlot`, because the machine may have reused that slot for another
+    /// batch.
     mutating func begin() { lastSlot = nil }
 
     mutating func confirm(_ place: Place) {
@@ -140,7 +142,8 @@ enum QuorumAnswer: UInt8 {
     /// The command was applied, but since then the leader has considered the node down: the answer is lost, and the
     /// consumer is gone.
     case forgotten
-    /// The queue keeps the deliveries of a transaction. The value is the number of those that were missing.
+    /// The queue has reserved the deliveries that a transaction will settle. The value is the number of requested
+    /// deliveries that the consumer no longer held.
     case prepared
 }
 

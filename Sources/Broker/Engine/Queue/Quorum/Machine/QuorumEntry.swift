@@ -6,7 +6,7 @@ struct QuorumEntry: BitwiseCopyable {
     let byteCount: UInt32
     /// Bytes of the body, for the statistics.
     let bodyBytes: UInt32
-    /// When it expires, in milliseconds of the log's time; `never` for most.
+    /// When it expires, in milliseconds of the log's time; `never` if it has no TTL.
     let expiry: UInt64
     /// How often a consumer has returned the message.
     var deliveryCount: UInt32 = 0
@@ -35,7 +35,8 @@ struct QuorumEntry: BitwiseCopyable {
     }
 }
 
-/// The batches that contain the messages. A batch stays as long as one of its messages is needed.
+/// A reference-counted table of the log batches that contain the queue's messages. A batch stays in memory as long as
+/// any of its messages is needed.
 struct QuorumBatchTable: ~Copyable {
     private struct Slot {
         var bytes: [UInt8]

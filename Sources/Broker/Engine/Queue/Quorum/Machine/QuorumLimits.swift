@@ -15,12 +15,13 @@ struct QuorumLimits: Hashable {
     var deliveryLimit: UInt32?
     /// Whether messages that are dropped go to a dead-letter exchange.
     var deadLetters = false
-    /// Whether dead letters stay until a queue takes them. They count towards the length limit meanwhile.
+    /// Whether dead letters stay in this queue until a target queue accepts them (`at-least-once`). They count towards
+    /// the length limit meanwhile.
     var keepsDeadLetters = false
     /// Whether only one consumer at a time gets deliveries. It never changes.
     var hasSingleActiveConsumer = false
-    /// How far the leader that chose these limits had applied the cluster's metadata; 0 on a single node. A later leader
-    /// may lag behind, and must not bring back earlier limits.
+    /// The index up to which the leader that chose these limits had applied the cluster's metadata; 0 on a single node.
+    /// It stops a later leader with older metadata from restoring outdated limits.
     var metadataIndex: UInt64 = 0
 
     /// Whether the limits are not final yet. Until they are, no message is dropped because of the length limit or the
@@ -103,7 +104,7 @@ struct QuorumTotals: Hashable {
     var enqueued: UInt64 = 0
     var refused: UInt64 = 0
     var delivered: UInt64 = 0
-    /// To consumers without acknowledgement.
+    /// Deliveries to consumers in automatic acknowledgement mode.
     var deliveredNoAck: UInt64 = 0
     var got: UInt64 = 0
     var gotNoAck: UInt64 = 0

@@ -55,6 +55,7 @@ extension QuorumMachine {
         guard let origin = enter(header, effects: &effects) else { return serve(effects: &effects) }
         defer { serve(effects: &effects) }
         guard header.first <= origin.next else {
+            // Earlier commands were lost, so skip this batch and ask the node to resend from the first missing one.
             let missing = QuorumEffects.Place(
                 node: header.node, incarnation: header.incarnation, number: origin.next)
             return effects.gap(missing)
@@ -149,7 +150,7 @@ extension QuorumMachine {
             {
                 effects.deliver(found.entry, in: batches, to: consumer, found.sequence)
             }
-        // Refusals are reported with every confirm.
+        // These commands have no answer to repeat. A refused publish is reported again with every confirm.
         case .enqueue, .detach, .end, .settle, .nodeDown, .tick, .limit, .deadLettersTaken, .transactions, .abort: break
         }
     }
@@ -192,7 +193,7 @@ extension QuorumMachine {
         guard limits.messageTTL != nil || own != nil else { return QuorumEntry.never }
         let lifetime = min(limits.messageTTL ?? .max, own ?? .max)
         hasExpiring = true
-        // A message with TTL 0 still reaches a consumer that waits.
+        // Use at least 1 ms, so that a message with TTL 0 still reaches a waiting consumer.
         let (expiry, didOverflow) = now.addingReportingOverflow(max(lifetime, 1))
         return didOverflow ? QuorumEntry.never : expiry
     }

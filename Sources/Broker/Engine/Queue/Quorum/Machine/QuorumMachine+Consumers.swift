@@ -105,6 +105,7 @@ extension QuorumMachine {
         guard let consumer = origin.consumer(command.number(bytes)),
             let how = QuorumSettlement(rawValue: command.flags)
         else { return }
+        // As in RabbitMQ, requeued messages go to the back of a queue that has no delivery limit.
         let toEnd = limits.deliveryLimit == nil
         for index in 0..<Int(command.size) {
             guard let range = command.range(bytes, index) else { continue }
@@ -172,7 +173,7 @@ extension QuorumMachine {
         return !limits.hasSingleActiveConsumer || succession.first === consumer
     }
 
-    /// A consumer takes no more deliveries.
+    /// Stops deliveries to a consumer, which keeps its unacknowledged messages.
     mutating func cancel(_ consumer: QuorumConsumer) {
         guard consumer.isListed else { return }
         consumer.isCancelled = true
@@ -191,13 +192,13 @@ extension QuorumMachine {
         }
     }
 
-    /// A consumer takes no more deliveries. Those that have not reached its client are requeued.
+    /// Stops deliveries to a consumer, and requeues those after sequence `last`, which never reached its client.
     mutating func detach(_ consumer: QuorumConsumer, delivered last: UInt64) {
         cancel(consumer)
         if last < .max { takeBack(from: consumer, after: last, delivered: last, .client) }
     }
 
-    /// A consumer ends: its deliveries are requeued.
+    /// Stops deliveries to a consumer and requeues all its unacknowledged messages.
     mutating func end(_ consumer: QuorumConsumer, delivered last: UInt64 = .max, _ cause: QuorumReturn = .client) {
         cancel(consumer)
         takeBack(from: consumer, after: 0, delivered: last, cause)
@@ -210,7 +211,8 @@ extension QuorumMachine {
         while let entry = consumer.held.popFirst(from: &next, through: .max) {
             unackedCount &-= 1
             unackedBytes &-= Int(entry.bodyBytes)
-            // `next` has been advanced past the entry.
+            // `next - 1` is the entry's sequence. A delivery after `last` never reached the client, so it counts as
+            // lost.
             takeBack(entry, toEnd: false, next - 1 > last ? .lost : cause)
         }
     }

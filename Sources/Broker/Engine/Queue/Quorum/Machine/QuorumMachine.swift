@@ -22,12 +22,12 @@ struct QuorumMachine: ~Copyable {
     var ready = EntryRing<QuorumEntry>()
     /// Messages that came back from consumers. They are delivered first.
     var returned = EntryRing<QuorumEntry>()
-    /// Dropped messages that stay until they have arrived where the dead-letter exchange sends them, in the order of
-    /// their numbers; and the number of the last one that has arrived.
+    /// Dropped messages that have not yet reached the queues behind the dead-letter exchange, oldest first. Dead
+    /// letters are numbered consecutively, and `deadLettersTaken` is the number of the last one that has arrived.
     var deadLetters = EntryRing<QuorumEntry>()
     var deadLettersTaken: UInt64 = 0
     var batches = QuorumBatchTable()
-    /// Nodes that have sent commands, by ascending number.
+    /// The state of each node that has sent commands, sorted by node number.
     var origins: ContiguousArray<QuorumOrigin> = []
     /// Consumers with credit, by priority and in round-robin order, and how many of them have been cancelled since.
     var rotation: Deque<QuorumConsumer> = []
@@ -43,7 +43,7 @@ struct QuorumMachine: ~Copyable {
     var deadLetterBytes = 0
     var unackedCount = 0
     var unackedBytes = 0
-    /// Bytes of all messages, held ones included.
+    /// The total size of all messages in bytes, including unacknowledged ones and dead letters.
     var messageBytes = 0
     /// Consumers that are not cancelled, and how many of them are exclusive.
     var consumerCount = 0
@@ -89,8 +89,8 @@ struct QuorumMachine: ~Copyable {
 
     func origin(_ node: UInt32) -> QuorumOrigin? { origins.first { $0.node == node } }
 
-    /// The refused publishes that a confirm covers. The leader repeats them with each confirm until the node has said
-    /// that it knows them, because an earlier reply may have been lost.
+    /// The command numbers of the refused publishes up to and including `place`. The leader repeats them with each
+    /// confirm until the node reports that it has received them, because an earlier reply may have been lost.
     func refusals(before place: QuorumEffects.Place) -> [UInt64] {
         guard let origin = origin(place.node), origin.incarnation == place.incarnation else { return [] }
         return origin.stored.filter { $0.kind == nil && $0.number <= place.number }.map(\.number)
@@ -131,7 +131,8 @@ struct QuorumMachine: ~Copyable {
         #if PLANTED_FAULTS
             if plantedFault == .promiseRoomTwice, needsRoom { return false }
         #endif
-        // A waiting consumer takes a message at once, but may make another dead letter of it.
+        // A waiting consumer would take the message at once, so it needs no room. That does not hold while dead letters
+        // are being kept, because the consumer could reject the message and add to them.
         guard rotation.count == cancelledInRotation || keptCount > 0 else { return false }
         let keptBytes = limits.keepsDeadLetters ? deadLetterBytes : 0
         return limits.isOver(count: readyCount + keptCount + 1, bytes: readyBytes &+ keptBytes &+ bodyBytes)
@@ -179,8 +180,8 @@ struct QuorumMachine: ~Copyable {
         }
     }
 
-    /// A message comes back from a consumer that did not acknowledge it. The delivery limit drops it only if a client has
-    /// failed to process it too often.
+    /// Requeues a message that a consumer did not acknowledge. Only returns caused by a client count towards the
+    /// delivery limit, and a message over that limit is dropped instead.
     mutating func takeBack(_ entry: QuorumEntry, toEnd: Bool, _ cause: QuorumReturn = .client) {
         var entry = entry
         switch cause {
@@ -204,10 +205,10 @@ struct QuorumMachine: ~Copyable {
 
     @inline(never)
     mutating func dropOverLength(atMost count: Int = .max) {
-        var left = count
-        while left > 0, limits.isOver(count: readyCount, bytes: readyBytes), let entry = removeHead() {
+        var remaining = count
+        while remaining > 0, limits.isOver(count: readyCount, bytes: readyBytes), let entry = removeHead() {
             drop(entry, .maxLength)
-            left -= 1
+            remaining -= 1
         }
     }
 }

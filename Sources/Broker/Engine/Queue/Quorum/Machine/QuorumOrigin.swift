@@ -2,7 +2,7 @@ internal import DequeModule
 
 /// The state of one node that has sent commands: its progress, the answers it got, and its consumers.
 final class QuorumOrigin {
-    /// An answer that its node may ask for again.
+    /// The answer to a command, kept in case the node misses it and sends the command again.
     struct Stored: Hashable {
         let number: UInt64
         /// Nil for a refused publish.
@@ -17,11 +17,11 @@ final class QuorumOrigin {
     var next: UInt64 = 1
     /// The node has received the answers of all commands below this number.
     private(set) var floor: UInt64 = 1
-    /// By ascending number, none below the floor.
+    /// The answers that the node may not have received yet, sorted by command number. None is below `floor`.
     private(set) var stored: Deque<Stored> = []
     /// The last transaction that has been applied, from any incarnation of the node.
     var lastTransaction: UInt64 = 0
-    /// By ascending id.
+    /// The node's consumers, sorted by id.
     private(set) var consumers: ContiguousArray<QuorumConsumer> = []
     /// The deliveries that are kept for transactions, from any incarnation of the node. Each transaction is represented
     /// by a pseudo-consumer.
@@ -64,8 +64,8 @@ final class QuorumOrigin {
         return low < stored.count && stored[low].number == number ? stored[low] : nil
     }
 
-    /// The node is down: answers about its consumers are void. Refusals of publishes stay, because the node must get
-    /// the same answer when it asks again.
+    /// Discards the stored answers when the node is down, because they may refer to consumers that have been ended.
+    /// Refusals of publishes stay, because the node must get the same answer when it asks again.
     func forgetAnswers() { stored.removeAll { $0.kind != nil } }
 
     // MARK: Consumers

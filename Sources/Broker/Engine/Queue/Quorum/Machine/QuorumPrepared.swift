@@ -1,6 +1,6 @@
 internal import WarrenBasics
 
-/// Names the deliveries that a quorum queue keeps for a transaction of a node.
+/// Identifies a node's prepared transaction, and thereby the deliveries that a quorum queue has reserved for it.
 ///
 ///     0   incarnation      8 bytes    of the node
 ///     8   number           8 bytes    unique in the incarnation
@@ -28,10 +28,11 @@ extension PreparedName {
 
 /// Two-phase commit of the deliveries that a transaction settles. First the queue takes them from their consumer and
 /// keeps them, even if the consumer or its node ends (prepare). When the transaction is durable on its node, the node
-/// tells the queue, if necessary after a restart (`QuorumOutboxItem`). If the transaction was not committed, the deliveries
-/// are requeued (abort).
+/// tells the queue to settle them, even if the node has restarted in between (`QuorumOutboxItem`). If the transaction
+/// was not committed, the deliveries are requeued (abort).
 extension QuorumBatch {
-    /// Asks the queue to keep deliveries of a consumer for a transaction. The answer says how many of them are missing.
+    /// Asks the queue to keep deliveries of a consumer for a transaction. The answer says how many of them the consumer
+    /// no longer held.
     mutating func prepare(_ number: UInt64, _ consumer: UInt64, _ ranges: some Collection<ClosedRange<UInt64>>) {
         begin(.prepare)
         write(ranges, of: consumer)

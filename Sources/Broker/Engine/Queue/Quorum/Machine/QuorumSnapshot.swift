@@ -50,8 +50,8 @@ extension QuorumMachine {
         return bytes
     }
 
-    /// Everything except the messages. `holders` receives each consumer that has deliveries, with the offset at which
-    /// they are to be inserted.
+    /// Appends the snapshot's head, which is everything except the messages. `holders` receives each consumer that has
+    /// deliveries, with the offset in the head at which those deliveries belong.
     fileprivate func appendHead(to bytes: inout [UInt8], _ holders: inout [QuorumSnapshotWriter.Holder]) {
         bytes.appendNumber(QuorumSnapshot.format)
         limits.append(to: &bytes)
@@ -130,14 +130,14 @@ struct QuorumSnapshotWriter {
     /// A consumer with deliveries, and the offset in the head at which they are to be inserted.
     fileprivate typealias Holder = (place: Int, consumer: QuorumConsumer)
 
-    /// Everything except the messages, and how much of it is written.
+    /// The encoded snapshot without its messages, and how many of these bytes have been written.
     private var head: [UInt8] = []
     private var headWritten = 0
     private var holders: [Holder] = []
-    /// The consumer whose deliveries are written next, and the first sequence that is not written yet.
+    /// The index in `holders` of the consumer whose deliveries are written next, and its first unwritten sequence.
     private var holder = 0
     private var sequence: UInt64 = 0
-    /// Messages written so far: those that came back, the others that are ready, dead letters.
+    /// How many messages have been written from `returned`, `ready` and `deadLetters`, which are written in that order.
     private var count = 0
 
     /// Appends about `limit` bytes; returns whether the snapshot is complete.
@@ -161,16 +161,16 @@ struct QuorumSnapshotWriter {
         }
         writeHead(through: head.count, to: &bytes)
         let returned = machine.returned.count
-        let dropped = returned + machine.ready.count
-        let all = dropped + machine.deadLetters.count
+        let deadLettersStart = returned + machine.ready.count
+        let all = deadLettersStart + machine.deadLetters.count
         while count < all, bytes.count < end {
             let entry =
                 if count < returned {
                     machine.returned[count]
-                } else if count < dropped {
+                } else if count < deadLettersStart {
                     machine.ready[count - returned]
                 } else {
-                    machine.deadLetters[count - dropped]
+                    machine.deadLetters[count - deadLettersStart]
                 }
             machine.append(entry, to: &bytes)
             count += 1

@@ -219,7 +219,7 @@ private struct QuorumSnapshotReader {
         return entry
     }
 
-    /// The batch is complete: puts it into the table.
+    /// Puts the batch that is being filled into the table.
     mutating func finish(_ table: inout QuorumBatchTable) {
         guard let slot else { return }
         table.fill(slot, with: piece)

@@ -8,15 +8,16 @@ internal import WarrenBasics
 ///     20  size             4 bytes    of the rest
 ///     24  the message, or for a settlement the `PreparedName` of the deliveries
 ///
-/// A command contains whole transactions, in the order of their numbers. These grow with every transaction of a node,
-/// also after a restart. The queue remembers the last number of each node and skips transactions that come again.
+/// A command contains whole transactions, in the order of their numbers. A node's transaction numbers always increase,
+/// even across restarts. The queue remembers the last number of each node and skips transactions that come again.
 struct QuorumOutboxItem {
     static let headerBytes = 24
 
     let transaction: UInt64
     let isPersistent: Bool
     let lifetime: UInt64?
-    /// Whether a full queue may refuse the message.
+    /// Whether the message is a dead letter. A full queue may refuse a dead letter, but not a client's committed
+    /// message.
     let isDeadLetter: Bool
     /// How the deliveries kept for the transaction are settled; nil for a message.
     private(set) var settlement: QuorumSettlement?
@@ -74,7 +75,7 @@ extension QuorumBatch {
         append(message)
     }
 
-    /// Adds the commit of a transaction for which deliveries are kept.
+    /// Adds an item that acks, requeues or discards the deliveries that were reserved under `name` by `prepare`.
     mutating func add(_ transaction: UInt64, settling name: PreparedName, _ how: QuorumSettlement) {
         append(transaction)
         append(UInt64.max)
@@ -127,7 +128,7 @@ extension QuorumMachine {
             }
             let bodyBytes = MessageRecord.bodyBytes(journaled: item.message(bytes))
             if item.isDeadLetter, !limits.isSuspended {
-                // Waiting consumers make room first.
+                // Deliver to waiting consumers first, because that may make room for the dead letter.
                 serve(effects: &effects)
                 guard !refuses(bodyBytes: Int(bodyBytes)) else {
                     totals.refused &+= 1

@@ -7,22 +7,23 @@ import WarrenPanelKit
 import WarrenReports
 import WarrenTerminal
 
-/// One line for each cause: what, since when, and the key that helps. Its effects are listed under it, if there is
-/// room.
+/// The overview's list of problems. Each root cause gets a line with its description, its age and the key that fixes
+/// it. Its effects are listed below it if there is room.
 struct AttentionBox: BoxView {
     /// The line after the problems, which sums up notes, muted problems and what was not checked.
     static let rest = ObjectRef(.diagnosis, ObjectID(vhost: "", name: ""))
-    /// The line below it, which counts the audit's critical findings.
+    /// The last line, which counts the audit's critical findings.
     static let audit = ObjectRef(.audit, ObjectID(vhost: "", name: ""))
-    /// An older audit is shown with its age.
+    /// An audit that is older than this is shown with its age.
     private static let oldAudit = Duration.seconds(90)
-    /// With less room beside the name, each problem gets two lines.
+    /// The minimum width for a problem's summary beside its name. With less room, each problem gets two lines.
     private static let wordsWidth = 54
 
     private let state: any PanelContext
     private let lines: [Verdict.Line]
     /// The lines above the problems that explain why the figures are old.
     private let trouble: [String]
+    /// The number of lines for each problem, 1 or 2, not counting the line of its effects.
     private let height: Int
 
     init(_ state: any PanelContext) {
@@ -47,7 +48,7 @@ struct AttentionBox: BoxView {
         (hasRest(state) ? [rest] : []) + (auditWords(state) == nil ? [] : [audit])
     }
 
-    /// Nil unless the audit has found a critical risk.
+    /// The text of the ``audit`` line; nil unless the audit has found a critical risk.
     private static func auditWords(_ state: any PanelContext) -> String? {
         guard let (count, sampledAt) = state.monitor.criticalRisks, count > 0 else { return nil }
         let age = state.viewedAt - sampledAt
@@ -55,7 +56,7 @@ struct AttentionBox: BoxView {
         return "audit\(time): \(count.counting("critical risk")) of losing messages"
     }
 
-    /// Whether there is a last line, with the verdict or with ``remarks``.
+    /// Whether the ``rest`` line is shown. It holds the ``remarks``, and the ``verdict`` if there are no problems.
     private static func hasRest(_ state: any PanelContext) -> Bool {
         let problems = state.problems
         guard !problems.causes.isEmpty else { return state.problem == nil }
@@ -120,7 +121,8 @@ struct AttentionBox: BoxView {
             let (start, limit) = height == 2 ? (width < 100 ? 0 : 4, width) : (name + 4, end - 1)
             let words = state.nodeNames.fit(line.problem.summary, limit - start)
             let effects = Self.effects(of: line)
-            // Without a line of its own, an effect that makes the cause critical comes first.
+            // If the effects share the cause's line, and an effect is more severe than the cause, put that effect
+            // first.
             let parts =
                 line.severity > line.problem.severity
                 ? effects.prefix(1) + [words] + effects.dropFirst() : [words] + effects
@@ -145,7 +147,7 @@ struct AttentionBox: BoxView {
         return [words] + (line.effects.count > 1 ? ["\((line.effects.count - 1).grouped) more"] : [])
     }
 
-    /// The key of the best remedy that is possible once the problem is selected.
+    /// The key hint for the first remedy that would be available if this problem were selected.
     private func hint(_ line: Verdict.Line) -> KeyHint? {
         var overview = state[OverviewPanel.self]
         overview.select(line.problem.ref, in: .attention)
@@ -165,7 +167,7 @@ struct AttentionBox: BoxView {
             ? [("✓ Nothing.", .good)] : [("No problem seen.", .text)]
     }
 
-    /// What was not checked, what is muted, and what is only worth knowing.
+    /// Short texts about what was not checked, how many problems are muted, and the informational notes.
     private var remarks: [String] {
         let verdict = state.verdict
         let gaps = verdict.notChecked.filter { $0 != .notRead }

@@ -5,7 +5,8 @@ import WarrenTerminal
 /// A column of a small table in a box. Unlike the tables of panels, it is neither sorted nor scrolled sideways.
 struct BoxColumn<Item> {
     private static var gap: Int { 2 }
-    /// The width of one figure with its gap, and of all the figures that take priority over the vhost.
+    /// The width of one numeric column with its gap. `mainFigures` is the total width of the numeric columns that take
+    /// priority over the vhost column.
     private static var oneFigure: Int { 7 }
     private static var mainFigures: Int { 39 }
     private static var vhostWidths: ClosedRange<Int> { 5...20 }
@@ -18,7 +19,7 @@ struct BoxColumn<Item> {
     private var alignsRight = false
     private var text: ((Item) -> Phrase)?
     private let draw: (Item, Rect, inout Canvas) -> Void
-    /// Whether it takes the columns that are left over.
+    /// Whether the column widens to use the space that is left over.
     var grows = false
 
     /// A column that draws its cells itself.
@@ -35,7 +36,7 @@ struct BoxColumn<Item> {
         return column
     }
 
-    /// A column as wide as the longest figure, so that it does not move.
+    /// A right-aligned column that is wide enough for any formatted number, so that the layout does not shift.
     static func number(_ head: String, need: Int, _ text: @escaping (Item) -> Phrase) -> BoxColumn {
         var column = Self.text(head, need: need, text)
         column.width = max(5, column.width)
@@ -43,8 +44,8 @@ struct BoxColumn<Item> {
         return column
     }
 
-    /// Draws the heads, and below them a row for each item: its vhost if there are `vhosts`, its name, and the columns
-    /// that fit beside that. A text column whose cells are all empty is left out.
+    /// Draws the headings, and below them a row for each item: its vhost if `vhosts` is not empty, its name, and as
+    /// many columns as fit. A text column whose cells are all empty is left out.
     ///
     /// - Parameter others: The names in the same list that are not shown.
     static func drawTable(
@@ -83,16 +84,16 @@ struct BoxColumn<Item> {
         }
     }
 
-    /// The most needed columns that fit in some room, each as wide as its texts.
+    /// The columns that fit in `room`, chosen by priority. Each is widened to fit its longest text.
     private static func fitting(_ all: [BoxColumn], to items: [Item], in room: Int) -> [BoxColumn] {
         var columns = all
-        var spare = room
+        var widthLeft = room
         var kept: [Int] = []
         for place in all.indices.sorted(by: { all[$0].need < all[$1].need }) {
             let widest = all[place].text.map { text in items.widest { text($0).text } }
             columns[place].width = max(all[place].width, widest ?? 0)
-            guard widest != 0, columns[place].width + gap <= spare else { continue }
-            spare -= columns[place].width + gap
+            guard widest != 0, columns[place].width + gap <= widthLeft else { continue }
+            widthLeft -= columns[place].width + gap
             kept.append(place)
         }
         return kept.sorted().map { columns[$0] }

@@ -64,7 +64,8 @@ struct ConfirmsBox: BoxView {
         }
     }
 
-    /// Waiting publishes, then late channels and refused publishes. If they do not all fit, the warnings come first.
+    /// The counts of publishes that await a confirm, channels whose confirms are late, and refused publishes. If they
+    /// do not all fit, the warnings come first.
     private func counts(width: Int) -> [Phrase] {
         guard let summary else { return [(state.monitor.channels.absence ?? "Loading …", .dim)] }
         guard let count = summary.waiting else {

@@ -8,9 +8,10 @@ import WarrenTerminal
 
 /// The exchanges as a tree with live rates: exchange, binding, queue.
 struct ExchangesBox: BoxView {
-    /// Any further branches of an exchange are summed up in one line, even on a large screen.
+    /// The maximum number of lines under an exchange, even on a large screen. Further branches are summed up in one
+    /// line.
     private static let maxBranches = 8
-    /// The cells of a rate with the blank before it, and of the arrow before a queue.
+    /// The width of a rate including the space before it, and the width of the arrow before a queue.
     private static let rateWidth = 7
     private static let arrowWidth = 4
     /// A routing key that is cut to fewer cells is no longer recognisable.
@@ -34,20 +35,21 @@ struct ExchangesBox: BoxView {
 
     private func rows(withBranches limit: Int) -> Int { routes.reduce(0) { $0 + rows(of: $1, withBranches: limit) } }
 
-    /// Shows fewer branches of each exchange before it leaves out an exchange. A slot includes the branches.
+    /// Assigns each exchange the rows for itself and its branches. When space is short, every exchange loses branches
+    /// before any exchange is left out.
     func slots(_ size: Size, selected: ObjectRef?) -> [Slot] {
         let limit = (2...Self.maxBranches).last { rows(withBranches: $0) <= size.rows } ?? 2
         var heights = routes.map { rows(of: $0, withBranches: limit) }
-        var spare = size.rows - heights.reduce(0, +)
+        var spareRows = size.rows - heights.reduce(0, +)
         for place in heights.indices
-        where spare > 0 && rows(of: routes[place], withBranches: limit + 1) > heights[place] {
+        where spareRows > 0 && rows(of: routes[place], withBranches: limit + 1) > heights[place] {
             heights[place] += 1
-            spare -= 1
+            spareRows -= 1
         }
         let targets = targets
-        let last = targets.firstIndex { $0 == selected } ?? 0
+        let selectedIndex = targets.firstIndex { $0 == selected } ?? 0
         var top = 0
-        while top < last, heights[top...last].reduce(0, +) > size.rows { top += 1 }
+        while top < selectedIndex, heights[top...selectedIndex].reduce(0, +) > size.rows { top += 1 }
         var slots = [Slot]()
         var row = 0
         for place in heights.indices.dropFirst(top) where row < size.rows {
@@ -109,7 +111,7 @@ struct ExchangesBox: BoxView {
             return
         }
         let listed = branches.prefix(branches.count > lines ? lines - 1 : lines)
-        // The keys are left out before the names of the queues are cut.
+        // When space is short, drop the routing keys before truncating the queue names.
         let room = end - Self.rateWidth - Self.arrowWidth
         let keyRoom = room - 2 - listed.widest(\.target.name)
         let wholeKeys = listed.widest(\.keys)

@@ -6,7 +6,7 @@ package import WarrenMonitor
 import WarrenPanelKit
 import WarrenTerminal
 
-/// What comes in, what goes out, and what waits.
+/// The broker's publish rate, delivery rate and number of ready messages.
 struct MessagesBox: BoxView {
     private let state: any PanelContext
     private var monitor: MonitorState { state.monitor }
@@ -20,7 +20,7 @@ struct MessagesBox: BoxView {
     var line: [Phrase] { (rates.figures + backlog.figures).map { ($0.text, state.showsOldFigures ? .stale : $0.role) } }
 
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
-        // The totals may cover only one user, or all vhosts while the lists show one.
+        // Say whose totals these are, because they may cover only one user, or all vhosts while the lists show one.
         let whose = monitor.ownerOfTotals.map { "of user \($0)" } ?? state.pageRequest.vhost.map { _ in "all vhosts" }
         let waiting = size.rows < 3 ? "ready " + Figures.count(ready?.value) : nil
         let growth = size.rows <= 3 ? ready?.rate.flatMap { $0 == 0 ? nil : Figures.signedRate($0) + "/s" } : nil
@@ -44,7 +44,7 @@ struct MessagesBox: BoxView {
             return backlog.draw(in: area.below(words.count), axis: axis, &canvas)
         }
         guard area.rows > 3 else { return Plot.list([rates, backlog], in: area, &canvas) }
-        // The backlog gets a chart of its own where the rates have enough rows, and otherwise one row.
+        // The backlog gets a full chart if it is changing and the box is tall enough, and otherwise a single row.
         let rows = area.rows >= 12 && !backlog.isConstant ? area.rows * 2 / 5 : 1
         rates.draw(in: area.top(area.rows - rows), axis: axis, &canvas)
         backlog.draw(in: area.below(area.rows - rows), axis: axis, &canvas)
@@ -79,8 +79,8 @@ struct MessagesBox: BoxView {
 }
 
 extension MonitorState {
-    /// A total of the broker. If all queues are loaded it is their sum, because the overview was counted at another
-    /// moment.
+    /// A message count for the whole broker. If all queues are loaded, this is their sum, so that it matches the rows
+    /// on the screen. Otherwise it is the total in the broker's overview, which was counted at another moment.
     package func total(_ total: (QueueTotals) -> Measured?, _ figure: (QueueInfo) -> Int?) -> Measured? {
         guard let overview = overview.value else { return nil }
         let reported = total(overview.queueTotals)

@@ -10,7 +10,7 @@ import WarrenTerminal
 
 /// The nodes: one line for each, or side by side if the box has fewer lines.
 struct NodesBox: BoxView {
-    /// The columns that a node needs beside others.
+    /// The minimum width of a node when several are shown side by side.
     private static let minWidth = 22
     /// From this width on, a node's line has labels and whole sentences.
     private static let wideWidth = 60
@@ -23,7 +23,7 @@ struct NodesBox: BoxView {
     init(_ state: any PanelContext) {
         let nodes = state.monitor.listedNodes.value ?? []
         let down = Set(state.monitor.cluster.nodes.filter { !$0.isServing }.map(\.name))
-        // A large cluster does not fit, and a node that is down must be seen.
+        // Not all nodes of a large cluster fit in the box, so list those that are down first.
         let first = nodes.count > 3 ? down : []
         self.state = state
         self.nodes = nodes.filter { first.contains($0.name) } + nodes.filter { !first.contains($0.name) }
@@ -87,12 +87,12 @@ struct NodesBox: BoxView {
                 canvas.put([(words, role == .text ? .dim : role)], column: pen, row: area.row, end: area.endColumn)
                 continue
             }
-            // The facts take what they need, but leave a part for the meter.
+            // Show as many facts as fit. All but the first must leave a fifth of the width for the memory meter.
             var meter = area.endColumn - pen - (width < Self.wideWidth ? 0 : 7)
-            var count = 0
-            while count < widths.count, meter - widths[count] - 2 >= (count == 0 ? 0 : width / 5) {
-                meter -= widths[count] + (count == 0 ? 1 : 3)
-                count += 1
+            var factCount = 0
+            while factCount < widths.count, meter - widths[factCount] - 2 >= (factCount == 0 ? 0 : width / 5) {
+                meter -= widths[factCount] + (factCount == 0 ? 1 : 3)
+                factCount += 1
             }
             meter = min(meter, Self.maxMeterWidth)
             if width >= Self.wideWidth { pen += canvas.put("memory ", .dim, column: pen, row: area.row) }
@@ -102,7 +102,7 @@ struct NodesBox: BoxView {
                     width: meter)
             }
             pen += max(0, meter) + 1
-            for column in 0..<count {
+            for column in 0..<factCount {
                 let fact = facts[place][column]
                 canvas.put(
                     fact, column == 0 ? .text : .dim, column: pen, row: area.row, cell: widths[column],

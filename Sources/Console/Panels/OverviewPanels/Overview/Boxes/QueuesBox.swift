@@ -19,7 +19,7 @@ struct QueuesBox: BoxView {
         queues = state[OverviewPanel.self].dashboard.queues
     }
 
-    /// The border, the longest name, and the figures that matter most at the panel's width.
+    /// The width that the box needs for its border, the longest queue name and the most important numeric columns.
     var wantedColumns: Int {
         4 + min(state[OverviewPanel.self].dashboard.longestName, 48)
             + (state.panelSize.columns < 100 ? 16 : 39)

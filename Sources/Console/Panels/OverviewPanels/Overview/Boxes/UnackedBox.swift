@@ -10,7 +10,7 @@ import WarrenTerminal
 
 /// The deliveries that consumers hold, against their prefetch, and the time since the last ack.
 struct UnackedBox: BoxView {
-    /// The fewest cells of a meter.
+    /// The minimum width of a meter.
     private static let minMeter = 3
     /// The time since the last ack is shown once it is at least this long.
     private static let minSilence = Duration.seconds(3)
@@ -28,13 +28,14 @@ struct UnackedBox: BoxView {
     var isStale: Bool { state.monitor.queues.isStale }
     private var ofBroker: Int? { state.monitor.total(\.messagesUnacknowledged) { $0.messagesUnacknowledged }?.value }
 
-    /// The sum of the rows. Without all rows, only the broker's total is known, which is not shown for a single vhost.
+    /// The total for the title: the broker's total if all vhosts are shown, and otherwise the sum over the chosen
+    /// vhost's queues, which is known only if all of them are loaded.
     private var total: String {
         let sum = state.monitor.sumOfRows { $0.messagesUnacknowledged }
         return Figures.count(state.pageRequest.vhost == nil ? ofBroker : sum)
     }
 
-    /// The rows above the queues have the chart of the total.
+    /// The height of the chart above the queues: the rows that the queues do not need, or 0 if those are too few.
     private func chartRows(_ size: Size) -> Int {
         size.rows - wantedRows < 3 ? 0 : size.rows - wantedRows
     }
@@ -82,12 +83,12 @@ struct UnackedBox: BoxView {
         }
     }
 
-    /// The time since the last ack; empty while acks arrive, and without rates.
+    /// The time since the last ack, as text. Empty while acks are arriving, or if the broker reports no rates.
     private func silence(_ row: QueueRow, isWide: Bool) -> String {
         guard row.queue.rate(\.ack) != nil, let (now, last) = both(row.points.last?.time, row.points.lastAckTime),
             now - last >= Self.minSilence
         else { return "" }
-        // The diagnosis also knows the time before the console was started.
+        // If no ack was ever seen, prefer the age of the diagnosed stall, which can predate the start of the console.
         let stall = row.problems.first { [.stuckConsumer, .consumerTimeout].contains($0.kind) }
         let hasAcked = row.points.contains { $0.ack ?? 0 > 0 }
         let age = hasAcked ? nil : stall?.age(at: state.viewedAt)
