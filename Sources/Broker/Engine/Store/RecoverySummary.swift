@@ -16,11 +16,11 @@ package struct RecoverySummary: Hashable, Sendable {
     /// copy from the others.
     package var lostMetadata = 0
 
-    /// The sum of several nodes' summaries.
+    /// The summary of a cluster. Every node knows all queues, so those are counted once.
     package static func sum(_ parts: [RecoverySummary]) -> RecoverySummary {
         var sum = RecoverySummary()
         for part in parts {
-            sum.queues += part.queues
+            sum.queues = max(sum.queues, part.queues)
             sum.messages += part.messages
             sum.discarded += part.discarded
             sum.unreadable += part.unreadable

@@ -95,7 +95,6 @@ package struct RunningServices: Sendable {
 
     /// A message about what was recovered from the data directories; nil if there is nothing to report.
     package var recoveryReport: String? {
-        // In a cluster, add up what the individual nodes have recovered.
         let found = RecoverySummary.sum(recovered)
         var parts: [String] = []
         if found.messages > 0 || found.queues > 0 {
