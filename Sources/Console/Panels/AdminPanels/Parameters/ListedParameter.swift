@@ -76,7 +76,8 @@ extension JSONValue {
                 let isAlphanumeric = character.isLetter || character.isNumber
                 let isUnreserved = isAlphanumeric || "-._~".contains(character)
                 let isPlain = character.isASCII && isUnreserved
-                return isPlain ? String(character) : (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
+                if isPlain { return String(character) }
+                return (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
             }.joined()
             return .string(
                 text.replacing(":\(String.hiddenPassword)@", with: ":\(escaped)@")

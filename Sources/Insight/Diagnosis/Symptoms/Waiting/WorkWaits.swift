@@ -7,7 +7,7 @@ struct WorkWaits: ProblemRule {
     static let layer = Layer.symptom(.waiting)
 
     let standstill: Standstill?
-    /// The consumers that finish nothing, the longest stall first.
+    /// The consumers that finish nothing. Those that use AMQP 0-9-1 come first, in the order of their stalls, longest first.
     let holders: [Holder]
     let backlog: BacklogGrowth?
     let unacked: UnackedSurplus?

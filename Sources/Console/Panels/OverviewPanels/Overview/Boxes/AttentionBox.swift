@@ -18,6 +18,8 @@ struct AttentionBox: BoxView {
     private static let oldAudit = Duration.seconds(90)
     /// The minimum width for a problem's summary beside its name. With less room, each problem gets two lines.
     private static let wordsWidth = 54
+    /// The minimum width at which a summary on a line of its own is indented.
+    private static let widthForIndent = 100
 
     private let state: any PanelContext
     private let lines: [Verdict.Line]
@@ -118,7 +120,9 @@ struct AttentionBox: BoxView {
             let role = isOld ? .stale : line.severity.role
             canvas.put(line.severity.sign, role, column: 0, row: area.row)
             canvas.put(cut[place], role, column: 2, row: area.row, cell: name, alignsRight: false)
-            let (start, limit) = height == 2 ? (width < 100 ? 0 : 4, width) : (name + 4, end - 1)
+            let indent = width < Self.widthForIndent ? 0 : 4
+            let start = height == 2 ? indent : name + 4
+            let limit = height == 2 ? width : end - 1
             let words = state.nodeNames.fit(line.problem.summary, limit - start)
             let effects = Self.effects(of: line)
             // If the effects share the cause's line, and an effect is more severe than the cause, put that effect
