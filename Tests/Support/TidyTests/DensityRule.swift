@@ -16,8 +16,12 @@ enum DensityRule {
 
     private static let tupleOnLeft = LinePattern(#"(?<![\w>?!\])])\(([^()]+,[^()]+\) = +(?:try )?\(.*)"#)
 
+    /// The tuple on the left is a type or a pattern, as in `let size: (Int, Int) = (1, 2)` and `if case (1, 2) = (x, y)`.
+    private static let typeOrPatternOnLeft = LinePattern(#"((?:let|var) \w+: |case )\([^()]+\) = "#)
+
     private static func assignsUnrelatedValues(_ code: String) -> Bool {
-        tupleOnLeft.captures(in: code).contains { assignment in
+        guard typeOrPatternOnLeft.captures(in: code).isEmpty else { return false }
+        return tupleOnLeft.captures(in: code).contains { assignment in
             let sides = assignment.components(separatedBy: ") = ")
             guard beginsWithTuple(sides[1]) else { return false }
             let valuesRead = Set(sides[1].split { " ,()".contains($0) })

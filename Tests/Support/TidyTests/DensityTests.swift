@@ -14,17 +14,18 @@ struct DensityTests {
         "a tuple assignment is caught",
         arguments: [
             "(a, b) = (x, y)", "let (a, b) = (f(x), [1, 2])", "if ready { (self.a, self.b) = (a, b) }",
-            "(a, b) =\n    (x, y)", "(a, b) = try (f(), g())",
+            "(a, b) =\n    (x, y)", "(a, b) = try (f(), g())", "case .one: (a, b) = (x, y)",
         ])
     func plantedTuple(code: String) {
         #expect(DensityRule.tupleAssignments(in: TextFile("A", text: code)) == ["A:1"])
     }
 
     @Test(
-        "a swap, a function's result, a pattern and text are not tuple assignments",
+        "a swap, a function's result, a pattern, a type and text are not tuple assignments",
         arguments: [
             "(a, b) = (b, a)", "let (a, b) = divide(x, y)", "let (a, b) = (pair ?? other).parts", "// (a, b) = (x, y)",
-            "if case .pair(let a, let b) = (x) {", "say(\"(a, b) = (x, y)\")",
+            "if case .pair(let a, let b) = (x) {", "say(\"(a, b) = (x, y)\")", "if case (.a, .b) = (x, y) {",
+            "var last: (ready: Int, unacked: Int) = (0, 0)",
         ])
     func fineTuple(code: String) {
         #expect(DensityRule.tupleAssignments(in: TextFile("A", text: code)) == [])
