@@ -21,7 +21,8 @@ enum Expiration {
             ProtocolException(.preconditionFailed, "invalid expiration '\(expiration)': \(why)")
         }
         var digits = Substring(expiration)
-        let sign = digits.first == "-" || digits.first == "+" ? String(digits.removeFirst()) : ""
+        let hasSign = digits.first == "-" || digits.first == "+"
+        let sign = hasSign ? String(digits.removeFirst()) : ""
         let number = digits.prefix { $0.isASCII && $0.isNumber }
         guard !number.isEmpty else { throw invalid("no_integer") }
         let rest = digits.dropFirst(number.count)

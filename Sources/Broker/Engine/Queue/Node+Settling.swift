@@ -26,6 +26,7 @@ extension Node {
     /// Removes a message from a queue without confirming its publish early, so the confirm waits for the disk.
     @inline(__always)
     func drop(_ entry: QueueEntry, of queue: Queue) {
+        // Clear the record's publish number, so that an ack in another queue cannot confirm the publish early either.
         if !entry.isCold { MessageRecord.setPublish(0, by: 0, of: store.memory.bytes(of: entry.record)) }
         end(entry, of: queue)
     }

@@ -121,9 +121,11 @@ final class Queue {
 
     /// Switches a mirrored queue to a new leader, which is this node or another one. The stored messages are kept.
     func switchLeader(to leader: UInt32) {
-        currentContents =
-            leader == node.number
-            ? .classic(stored ?? ClassicQueue(self)) : .relayed(RelayedQueue(self, on: leader, copy: stored))
+        if leader == node.number {
+            currentContents = .classic(stored ?? ClassicQueue(self))
+        } else {
+            currentContents = .relayed(RelayedQueue(self, on: leader, copy: stored))
+        }
         // Cached routes know which queues are local.
         node.topology.invalidateRoutes()
     }
@@ -161,9 +163,9 @@ final class Queue {
     func postpone(_ pending: PendingRequest) { postponed.append(pending) }
 
     func retryPostponed() {
-        let waiting = postponed
+        let requests = postponed
         postponed = []
-        for pending in waiting { node.submit(pending) }
+        for request in requests { node.submit(request) }
     }
 
     // MARK: Messages
@@ -206,7 +208,7 @@ final class Queue {
     /// Requeues a delivery (RabbitMQ, "Negative Acknowledgements": "its original position, if possible").
     func requeue(_ entry: QueueEntry) {
         var entry = entry
-        entry.flags = entry.flags & ~QueueEntry.oddTerm | QueueEntry.redelivered
+        entry.flags = (entry.flags & ~QueueEntry.oddTerm) | QueueEntry.redelivered
         putBack(entry)
     }
 

@@ -87,7 +87,7 @@ struct QueueEntry: BitwiseCopyable {
     @inline(__always)
     var arrival: UInt64 { Self.arrival(of: sequence) }
     @inline(__always)
-    static func arrival(of sequence: UInt64) -> UInt64 { sequence & (1 << levelShift - 1) }
+    static func arrival(of sequence: UInt64) -> UInt64 { sequence & ((1 << levelShift) - 1) }
 
     /// For a message of a classic queue on this node: when it expires, in nanoseconds on the node's clock, or `never`.
     @inline(__always)
@@ -149,7 +149,8 @@ struct QueueEntry: BitwiseCopyable {
     @inline(__always)
     private static func bits(of segment: UInt64) -> UInt32 { UInt32(truncatingIfNeeded: segment) << segmentShift }
 
-    private static let ownFlags: UInt32 = 1 << segmentShift - 1
+    /// Selects the bits of `flags` that are not part of the segment number.
+    private static let ownFlags: UInt32 = (1 << segmentShift) - 1
 
     /// The same message as a cold entry.
     func evicted(at location: JournalLocation) -> QueueEntry {
@@ -166,9 +167,9 @@ struct QueueEntry: BitwiseCopyable {
     /// The same message, stored at another location in the journal.
     func moved(to location: JournalLocation) -> QueueEntry {
         guard !isCold else { return evicted(at: location) }
-        var moved = self
-        moved.flags = flags & Self.ownFlags | Self.bits(of: location.segment)
-        return moved
+        var entry = self
+        entry.flags = (flags & Self.ownFlags) | Self.bits(of: location.segment)
+        return entry
     }
 
     /// The same delivery, marked as made in an earlier term of this node as the queue's leader. Settling it only
@@ -180,15 +181,15 @@ struct QueueEntry: BitwiseCopyable {
 
     /// The same message without the `journaled` flag, so that it no longer counts as live in its journal segment.
     var uncounted: QueueEntry {
-        var forgotten = self
-        forgotten.flags &= ~Self.journaled
-        return forgotten
+        var entry = self
+        entry.flags &= ~Self.journaled
+        return entry
     }
 
     /// The same message, written to the journal only to free memory.
     func spilled(to location: JournalLocation) -> QueueEntry {
-        var spilled = moved(to: location)
-        spilled.flags |= Self.journaled | Self.spilled
-        return spilled
+        var entry = moved(to: location)
+        entry.flags |= Self.journaled | Self.spilled
+        return entry
     }
 }

@@ -8,17 +8,18 @@ extension QueueLimits {
         guard let policy else { return self }
         var merged = self
         func smaller(_ number: Int?, _ setting: String) -> Int? {
-            guard let other = policy.number(setting).map({ Int(clamping: $0) }) else { return number }
-            return number.map { min($0, other) } ?? other
+            guard let policyValue = policy.number(setting).map({ Int(clamping: $0) }) else { return number }
+            return number.map { min($0, policyValue) } ?? policyValue
         }
         /// The shorter of the argument's and the policy's time. The policy's time is capped at 100 years, because a
         /// longer one could overflow the clock.
         func sooner(_ milliseconds: UInt64?, _ setting: String) -> UInt64? {
-            guard let other = policy.number(setting).map({ UInt64(clamping: min($0, Expiration.maxMilliseconds)) })
+            guard
+                let policyValue = policy.number(setting).map({ UInt64(clamping: min($0, Expiration.maxMilliseconds)) })
             else {
                 return milliseconds
             }
-            return milliseconds.map { min($0, other) } ?? other
+            return milliseconds.map { min($0, policyValue) } ?? policyValue
         }
         merged.maxLength = smaller(maxLength, "max-length")
         merged.maxBytes = smaller(maxBytes, "max-length-bytes")
@@ -81,8 +82,8 @@ extension Queue {
         }
         node.cluster?.mirrors.review()
         let arguments = settings.arguments
-        let declared = try? QueueLimits(arguments, queue: name, virtualHost: virtualHost.name)
-        limits = (declared ?? .none).merged(with: policy, arguments: arguments)
+        let declaredLimits = try? QueueLimits(arguments, queue: name, virtualHost: virtualHost.name)
+        limits = (declaredLimits ?? .none).merged(with: policy, arguments: arguments)
         // Cached routes remember whether a queue may refuse messages.
         node.topology.invalidateRoutes()
         let target = DeadLetterTarget(arguments, policy: policy)

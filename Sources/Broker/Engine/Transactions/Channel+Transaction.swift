@@ -8,32 +8,34 @@ extension Channel {
     /// - Throws: `PRECONDITION_FAILED` if the channel is not transactional, or if the transaction is too large to
     ///   commit.
     func endTransaction(isCommit: Bool) throws(ProtocolException) {
-        guard let ending = transaction else {
+        guard let openTransaction = transaction else {
             throw ProtocolException(.preconditionFailed, "channel is not transactional")
         }
-        if isCommit { try checkSize(of: ending) }
+        if isCommit { try checkSize(of: openTransaction) }
         transaction = Transaction()
-        let origin = ending.marks.isEmpty ? nil : (connection.transport as? RelayEnd)?.peer
-        let end = TransactionEnd(ending, isCommit: isCommit, of: reference, from: origin)
+        // Only transactions that another node sends over a relay have marks.
+        let origin = openTransaction.marks.isEmpty ? nil : (connection.transport as? RelayEnd)?.peer
+        let end = TransactionEnd(openTransaction, isCommit: isCommit, of: reference, from: origin)
         waiting = .ending(end)
-        if !end.proceed(in: node) { node.later(.endTransaction(end)) }
+        let needsAnotherSlice = !end.proceed(in: node)
+        if needsAnotherSlice { node.later(.endTransaction(end)) }
     }
 
     /// Throws if the transaction is too large to send to a quorum queue or to other nodes. This is checked first,
     /// because a commit must not fail once it is journaled.
-    private func checkSize(of ending: Transaction) throws(ProtocolException) {
+    private func checkSize(of openTransaction: Transaction) throws(ProtocolException) {
         var manifestBytes = 0
         var bytesByQuorumQueue: [ObjectIdentifier: Int] = [:]
         // Skip relayed publishes, because the node that sent them has already checked their size.
-        for publish in ending.publishes where publish.route.mayLeaveNode && !publish.route.isRelayed {
+        for publish in openTransaction.publishes where publish.route.mayLeaveNode && !publish.route.isRelayed {
             guard let record = publish.message.record else { continue }
             for queue in publish.queues where !queue.isLocal {
                 manifestBytes += OutboxManifest.itemBytes + OutboxManifest.queueBytes
                 guard queue.settings.isQuorum else { continue }
                 let size = node.store.shape(of: record).bodyOffset + publish.message.bodyBytes
-                let sum = bytesByQuorumQueue[ObjectIdentifier(queue), default: 0] + size
-                bytesByQuorumQueue[ObjectIdentifier(queue)] = sum
-                guard sum > Limits.quorumTransactionBytes else { continue }
+                let queueBytes = bytesByQuorumQueue[ObjectIdentifier(queue), default: 0] + size
+                bytesByQuorumQueue[ObjectIdentifier(queue)] = queueBytes
+                guard queueBytes > Limits.quorumTransactionBytes else { continue }
                 throw ProtocolException(
                     .preconditionFailed,
                     "transaction for quorum queue '\(queue.name)' in vhost '\(queue.virtualHost.name)' is larger than "

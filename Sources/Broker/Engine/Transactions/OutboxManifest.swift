@@ -48,6 +48,7 @@ struct OutboxManifest {
                 let flags = reader.uint32().flatMap(OutboxFlags.init), let count = reader.uint32()
             else { return nil }
             if let how = flags.settlement {
+                // In a settlement, the first two fields hold the `PreparedName`.
                 items.append(.settlement(PreparedName(incarnation: sequence, number: lifetime), how))
                 continue
             }

@@ -30,24 +30,24 @@ final class Preparation {
     /// Asks all queues at once. The transaction continues when all have answered, or at once if there is none to ask.
     init(_ settlements: ArraySlice<PendingSettlement>, of end: TransactionEnd, in node: Node) {
         self.end = end
-        var places: [Holder: Int] = [:]
-        var groups: [(holder: Holder, sequences: [UInt64])] = []
+        var groupIndices: [Holder: Int] = [:]
+        var deliveryGroups: [(holder: Holder, sequences: [UInt64])] = []
         for (delivery, settlement) in settlements {
             guard let how = Self.lasting(settlement, of: delivery) else { continue }
-            let id = delivery.queue.takeUnretainedValue().id
-            let holder = Holder(queue: id, consumer: delivery.entry.subscription, settlement: how)
-            if let place = places[holder] {
-                groups[place].sequences.append(delivery.entry.sequence)
+            let queueID = delivery.queue.takeUnretainedValue().id
+            let holder = Holder(queue: queueID, consumer: delivery.entry.subscription, settlement: how)
+            if let place = groupIndices[holder] {
+                deliveryGroups[place].sequences.append(delivery.entry.sequence)
             } else {
-                places[holder] = groups.count
-                groups.append((holder, [delivery.entry.sequence]))
+                groupIndices[holder] = deliveryGroups.count
+                deliveryGroups.append((holder, [delivery.entry.sequence]))
             }
         }
         // A deleted queue has nothing to keep.
-        groups.removeAll { node.quorum.queue($0.holder.queue)?.isDeleted ?? true }
-        pendingAnswers = groups.count
+        deliveryGroups.removeAll { node.quorum.queue($0.holder.queue)?.isDeleted ?? true }
+        pendingAnswers = deliveryGroups.count
         if pendingAnswers == 0 { self.end = nil }
-        for (holder, sequences) in groups {
+        for (holder, sequences) in deliveryGroups {
             let name = PreparedName(incarnation: node.incarnation, number: node.quorum.newConsumerID())
             parts.append(Part(queue: holder.queue, name: name, settlement: holder.settlement))
             node.quorum.queue(holder.queue)?.prepare(name.number, holder.consumer, Self.ranges(sequences), for: self)
@@ -68,8 +68,8 @@ final class Preparation {
     private static func ranges(_ sequences: [UInt64]) -> [ClosedRange<UInt64>] {
         var ranges: [ClosedRange<UInt64>] = []
         for sequence in sequences.sorted() {
-            if let last = ranges.last, last.upperBound + 1 == sequence {
-                ranges[ranges.count - 1] = last.lowerBound...sequence
+            if let lastRange = ranges.last, lastRange.upperBound + 1 == sequence {
+                ranges[ranges.count - 1] = lastRange.lowerBound...sequence
             } else {
                 ranges.append(sequence...sequence)
             }

@@ -49,7 +49,7 @@ final class RollForward {
     // MARK: Boxes
 
     func outbox(for participant: Participant, in node: Node) -> TransactionOutbox {
-        if let known = outboxes[participant] { return known }
+        if let existingOutbox = outboxes[participant] { return existingOutbox }
         let outbox = TransactionOutbox(
             participant, messages: queue(.messages, of: participant, in: node),
             manifests: queue(.manifests, of: participant, in: node), node: node)
@@ -69,7 +69,7 @@ final class RollForward {
     }
 
     func inbox(of origin: UInt32, in node: Node) -> TransactionInbox {
-        if let known = inboxes[origin] { return known }
+        if let existingInbox = inboxes[origin] { return existingInbox }
         let inbox = TransactionInbox(queue(.marks, of: .home(origin), in: node))
         inboxes[origin] = inbox
         return inbox
@@ -95,9 +95,9 @@ final class RollForward {
     /// Writes the manifests of this tick's dead letters.
     func postDeadLetters() {
         guard !deadLettersPosted.isEmpty else { return }
-        let posted = deadLettersPosted
+        let postedOutboxes = deadLettersPosted
         deadLettersPosted = []
-        for outbox in posted { outbox.postDeadLetters() }
+        for outbox in postedOutboxes { outbox.postDeadLetters() }
     }
 
     // MARK: Recovery
@@ -108,9 +108,9 @@ final class RollForward {
             guard let messages = recovered.removeValue(forKey: id),
                 let purpose = Purpose(rawValue: (id & ~Self.idBit) >> Self.purposeShift)
             else { continue }
-            let rest = id & (Self.quorumBit - 1)
+            let participantID = id & (Self.quorumBit - 1)
             let participant: Participant =
-                id & Self.quorumBit != 0 ? .queue(rest) : .home(UInt32(truncatingIfNeeded: rest))
+                id & Self.quorumBit != 0 ? .queue(participantID) : .home(UInt32(truncatingIfNeeded: participantID))
             switch (purpose, participant) {
             case (.marks, .home(let origin)): _ = inbox(of: origin, in: node)
             case (.marks, .queue): continue
@@ -155,9 +155,9 @@ final class RollForward {
 
     /// Does one slice of work for each outbox that has any.
     func proceed() {
-        let turn = due
+        let dueOutboxes = due
         due.removeAll(keepingCapacity: true)
-        for outbox in turn {
+        for outbox in dueOutboxes {
             outbox.isNoted = false
             outbox.proceed()
         }
@@ -168,12 +168,14 @@ extension Node {
     /// Puts bytes into an internal queue as a message, and writes them to the journal.
     func keep(_ bytes: [UInt8], in classic: ClassicQueue, as sequence: UInt64) {
         let queue: Queue = classic.queue
-        let nothing = UnsafeRawBufferPointer(start: nil, count: 0)
+        let emptyBytes = UnsafeRawBufferPointer(start: nil, count: 0)
         let record = store.memory.allocate(
             MessageRecord.byteCount(key: 0, header: 0, body: bytes.count, isChunked: false))
         let target = MessageRecord.begin(
-            store.memory.bytes(of: record), key: nothing, header: nothing, bodyBytes: bytes.count, isChunked: false)
+            store.memory.bytes(of: record), key: emptyBytes, header: emptyBytes, bodyBytes: bytes.count,
+            isChunked: false)
         bytes.withUnsafeBytes { if let start = $0.baseAddress { target.copyMemory(from: start, byteCount: $0.count) } }
+        // `enqueue` gives the message the sequence that follows `lastSequence`.
         classic.lastSequence = sequence - 1
         let flags =
             store.journal.keepsBytes ? QueueEntry.flags(journaledIn: store.openSegment()) : QueueEntry.persistent

@@ -70,7 +70,7 @@ final class TransactionEnd: CommitWaiter {
     private var returns: ArraySlice<Publish> = []
     /// Settlements in relayed queues and quorum queues. They are forwarded when the rest is durable, because they
     /// cannot be undone.
-    private var forwarded: ArraySlice<PendingSettlement> = []
+    private var settlementsToForward: ArraySlice<PendingSettlement> = []
     /// The queues that have received forwarded settlements. Each is asked to commit them at the end.
     private var forwardedTo: [Queue] = []
 
@@ -82,16 +82,16 @@ final class TransactionEnd: CommitWaiter {
     private var inbox: TransactionInbox?
     private var posts: [Post] = []
     /// If the commit takes several ticks: the queues on this node that it has put messages into.
-    private var filled: [Queue] = []
+    private var filledQueues: [Queue] = []
     /// Mirrored queues led by this node that the commit changes; see `MirrorLeader.holdBack`.
-    private var heldBack: [MirrorLeader] = []
+    private var heldBackLeaders: [MirrorLeader] = []
     /// Mirrored queues led by this node that already have messages of these transactions, from an earlier attempt.
-    private var changedBefore: [MirrorLeader] = []
+    private var previouslyChangedLeaders: [MirrorLeader] = []
     /// If the client's channel has ended: its channels on relays, which stay open for the forwarded settlements.
-    private var kept: [(relay: Relay, channel: RelayChannel)] = []
+    private var keptChannels: [(relay: Relay, channel: RelayChannel)] = []
 
     /// The number of parts that other nodes, quorum queues or mirrors have not completed yet.
-    private var awaited = 0
+    private var pendingParts = 0
     /// Whether a part is lost, or may be.
     private var isIncomplete = false
 
@@ -144,8 +144,9 @@ final class TransactionEnd: CommitWaiter {
             if isCommit, channel != nil { preparation = Preparation(settlements, of: self, in: node) }
             return proceed(in: node)
         case .preparing:
-            guard preparation?.isDone ?? true else { return true }
-            guard preparation?.isRefused != true else {
+            // The preparation schedules this task again when the last queue has answered.
+            if let preparation, !preparation.isDone { return true }
+            if preparation?.isRefused == true {
                 giveUp(in: node)
                 return true
             }
@@ -162,7 +163,7 @@ final class TransactionEnd: CommitWaiter {
     func durable(in node: Node) {
         phase = .durable
         inbox?.leave(in: node)
-        for leader in heldBack { leader.letGo(self) }
+        for leader in heldBackLeaders { leader.letGo(self) }
         for post in posts { post.outbox.isDurable(upTo: post.number) }
         posts = []
         if !forwardSlice(in: node) { node.later(.endTransaction(self)) }
@@ -170,7 +171,7 @@ final class TransactionEnd: CommitWaiter {
 
     /// A part that the commit waited for is done, or may be lost.
     func partEnded(isDone: Bool, in node: Node) {
-        awaited -= 1
+        pendingParts -= 1
         if !isDone { isIncomplete = true }
         answerIfDone(in: node)
     }
@@ -181,8 +182,10 @@ final class TransactionEnd: CommitWaiter {
         for place in settlements.indices {
             if let entry = unacked.entry(settlements[place].delivery.tag) { settlements[place].delivery.entry = entry }
         }
-        for place in forwarded.indices {
-            if let entry = unacked.entry(forwarded[place].delivery.tag) { forwarded[place].delivery.entry = entry }
+        for place in settlementsToForward.indices {
+            if let entry = unacked.entry(settlementsToForward[place].delivery.tag) {
+                settlementsToForward[place].delivery.entry = entry
+            }
         }
         preparation?.channelEnds(in: node)
     }
@@ -190,18 +193,22 @@ final class TransactionEnd: CommitWaiter {
     /// Called when the channel ends. Keeps its channel on `relay` open if the settlements have not been forwarded yet,
     /// because closing it would make the home requeue the deliveries. Returns whether it is kept open.
     func keep(_ relay: Relay) -> Bool {
-        guard phase != .awaitingParts, phase != .over, let client = channel, let inner = relay.keep(client) else {
+        guard phase != .awaitingParts, phase != .over, let client = channel, let relayChannel = relay.keep(client)
+        else {
             return false
         }
-        kept.append((relay, inner))
+        keptChannels.append((relay, relayChannel))
         return true
     }
 
     // MARK: Beginning
 
+    /// Starts to apply the transaction, unless it must wait for an earlier commit or for the disk. The result means the
+    /// same as that of `proceed`.
     private func begin(in node: Node) -> Bool {
         if let origin, isCommit, inbox == nil {
             let inbox = node.rollForward.inbox(of: origin, in: node)
+            // If another commit from that node is under way, the inbox schedules this one again afterwards.
             guard inbox.enter(self) else { return true }
             skipApplied(upTo: inbox.mark, in: node)
             isRepeated = marks.contains { $0.isRepeated && $0.transaction > inbox.mark }
@@ -218,6 +225,8 @@ final class TransactionEnd: CommitWaiter {
 
     private func isJournaled(in node: Node) -> Bool { isCommit && node.store.journal.keepsBytes }
 
+    /// Schedules this task again for when the backlog has shrunk. Always returns true, which is the result of `proceed`
+    /// for a task that waits for an event.
     private func waitForBacklog(in node: Node) -> Bool {
         node.store.whenBacklogShrinks { $0.later(.endTransaction(self)) }
         return true
@@ -227,15 +236,15 @@ final class TransactionEnd: CommitWaiter {
     /// still open.
     private func giveUp(in node: Node) {
         preparation?.abort(in: node)
-        let unpublished = publishes
-        let unsettled = settlements
+        let droppedPublishes = publishes
+        let droppedSettlements = settlements
         publishes = []
         settlements = []
         phase = .over
         releaseRelays()
-        for publish in unpublished { if let record = publish.message.record { node.store.release(record) } }
+        for publish in droppedPublishes { if let record = publish.message.record { node.store.release(record) } }
         guard let channel = waitingChannel(in: node) else {
-            for (delivery, _) in unsettled {
+            for (delivery, _) in droppedSettlements {
                 node.settle(delivery.entry, of: delivery.queue.takeUnretainedValue(), .requeue)
             }
             return
@@ -249,40 +258,45 @@ final class TransactionEnd: CommitWaiter {
     /// queue that another node leads by now. It is passed on, because the new leader may lack it and no client would
     /// learn of the loss. Such a queue may get the dead letter twice.
     private func skipApplied(upTo mark: UInt64, in node: Node) {
-        guard let last = marks.last(where: { $0.transaction <= mark }) else { return }
+        guard let lastAppliedMark = marks.last(where: { $0.transaction <= mark }) else { return }
         #if PLANTED_FAULTS
             if node.plantedFault == .forgetTransactions { return }
         #endif
-        var moved: [Publish] = []
-        for var publish in publishes.prefix(last.publishes) {
+        var deadLettersToPassOn: [Publish] = []
+        for var publish in publishes.prefix(lastAppliedMark.publishes) {
             // The mirrors may not have received the message from the earlier attempt, so the commit must still wait for
             // them.
-            for case let leader? in publish.queues.map(\.mirrorLeader)
-            where !changedBefore.contains(where: { $0 === leader }) { changedBefore.append(leader) }
+            for leader in publish.queues.compactMap(\.mirrorLeader) {
+                if !previouslyChangedLeaders.contains(where: { $0 === leader }) {
+                    previouslyChangedLeaders.append(leader)
+                }
+            }
             publish.queues.removeAll { $0.isLocal }
             if publish.route.kind == .deadLetter, !publish.queues.isEmpty {
-                moved.append(publish)
+                deadLettersToPassOn.append(publish)
             } else if let record = publish.message.record {
                 node.store.release(record)
             }
         }
-        publishes = moved + publishes.dropFirst(last.publishes)
+        publishes = deadLettersToPassOn + publishes.dropFirst(lastAppliedMark.publishes)
     }
 
     /// Whether the commit may take more than one tick.
     private func mayTakeSeveralTicks(in node: Node) -> Bool {
-        let size = publishes.reduce(settlements.count) { $0 + max(1, $1.queues.count) }
-        return size > node.slice(Limits.sliceEntries) || settlements.contains(where: isDeadLetter)
+        let entryCount = publishes.reduce(settlements.count) { $0 + max(1, $1.queues.count) }
+        return entryCount > node.slice(Limits.sliceEntries) || settlements.contains(where: isDeadLetter)
     }
 
     /// Whether a settlement dead-letters its message. That may have to wait for a later tick, because each tick has a
     /// budget for dead letters.
-    private func isDeadLetter(_ settled: PendingSettlement) -> Bool {
-        settled.settlement == .discard && settled.delivery.queue.takeUnretainedValue().deadLetters != nil
+    private func isDeadLetter(_ pending: PendingSettlement) -> Bool {
+        pending.settlement == .discard && pending.delivery.queue.takeUnretainedValue().deadLetters != nil
     }
 
     // MARK: Applying
 
+    /// Applies one slice of the transaction, and finishes its records in the journal after the last slice. The result
+    /// means the same as that of `proceed`.
     private func applySlice(in node: Node) -> Bool {
         guard isJournaled(in: node) else {
             guard apply(in: node) == .whole else { return false }
@@ -300,12 +314,16 @@ final class TransactionEnd: CommitWaiter {
             return progress
         }
         node.committing = nil
-        guard progress == .whole else { return progress == .reading }
+        switch progress {
+        case .unfinished: return false
+        case .reading: return true
+        case .whole: break
+        }
         phase = .written
         if let number {
             node.store.closeCommit(number)
-            for queue in filled { queue.stored?.committed(number) }
-            filled = []
+            for queue in filledQueues { queue.stored?.committed(number) }
+            filledQueues = []
         }
         node.store.journalEnds()
         awaitMirrors()
@@ -366,11 +384,11 @@ final class TransactionEnd: CommitWaiter {
 
     private func carryOut(_ pending: PendingSettlement, on channel: Channel?, in node: Node) {
         let queue = pending.delivery.queue.takeUnretainedValue()
-        guard queue.isLocal else { return forwarded.append(pending) }
+        guard queue.isLocal else { return settlementsToForward.append(pending) }
         isAbout(to: queue)
         guard let channel else { return node.settle(pending.delivery.entry, of: queue, pending.settlement) }
-        if let held = channel.unacked.settle(pending.delivery.tag, from: .pending) {
-            channel.apply(pending.settlement, to: held)
+        if let heldDelivery = channel.unacked.settle(pending.delivery.tag, from: .pending) {
+            channel.apply(pending.settlement, to: heldDelivery)
         }
     }
 
@@ -381,25 +399,26 @@ final class TransactionEnd: CommitWaiter {
         guard let classic = queue.classic else { return nil }
         // Try again in the next tick if this tick's budget for dead letters is spent, or if the commit that published
         // the message is not complete yet.
-        if node.deadLetters.isTickFull || !classic.isCommitted(delivery.entry), !node.isShuttingDown {
-            return .unfinished
-        }
+        let mustWait = node.deadLetters.isTickFull || !classic.isCommitted(delivery.entry)
+        if mustWait, !node.isShuttingDown { return .unfinished }
         guard node.store.failure == nil else { return .reading }
         let entry = entry(of: delivery, in: node)
         // Only the current leader dead-letters a message, and after a change of leaders the journal here may lack it.
         guard !entry.isRelayed, !queue.isStale(entry) else { return nil }
         guard entry.isCold else {
-            let hasAllChunks = node.store.bodies.hasChunks(of: entry.record) { [self] in $0.later(.endTransaction(self))
-            }
+            let hasAllChunks = node.store.bodies.hasChunks(
+                of: entry.record, ready: { [self] node in node.later(.endTransaction(self)) })
             return hasAllChunks ? nil : .reading
         }
         let place = settlements.startIndex
         classic.fetch([entry]) { [self] fetch in
             // The channel may have ended meanwhile, and compaction may have moved the message.
-            let known = self.entry(of: settlements[place].delivery, in: node)
-            if known.isCold, known.location == entry.location, let warm = classic.warmed(known, from: fetch, 0) {
-                settlements[place].delivery.entry = warm
-                if let channel = openChannel(in: node) { _ = channel.unacked.update(delivery.tag) { _ in warm } }
+            let currentEntry = self.entry(of: settlements[place].delivery, in: node)
+            if currentEntry.isCold, currentEntry.location == entry.location,
+                let warmEntry = classic.warmed(currentEntry, from: fetch, 0)
+            {
+                settlements[place].delivery.entry = warmEntry
+                if let channel = openChannel(in: node) { _ = channel.unacked.update(delivery.tag) { _ in warmEntry } }
             }
             node.later(.endTransaction(self))
         }
@@ -415,16 +434,15 @@ final class TransactionEnd: CommitWaiter {
     /// mirrors until the commit is durable.
     func isAbout(to queue: Queue) {
         guard let leader = queue.mirrorLeader, leader.holdBack(for: self) else { return }
-        heldBack.append(leader)
+        heldBackLeaders.append(leader)
     }
 
     /// Call before the commit puts a message into a queue. If the commit takes several ticks, this marks the message as
     /// uncommitted in that queue.
     func isAboutToFill(_ queue: Queue, bodyBytes: Int) {
-        guard let number, let classic = queue.classic,
-            classic.openCommits.add(classic.lastArrival + 1, bodyBytes: bodyBytes, of: number)
-        else { return }
-        filled.append(queue)
+        guard let number, let classic = queue.classic else { return }
+        let isFirstMessage = classic.openCommits.add(classic.lastArrival + 1, bodyBytes: bodyBytes, of: number)
+        if isFirstMessage { filledQueues.append(queue) }
     }
 
     // MARK: Other participants
@@ -441,10 +459,10 @@ final class TransactionEnd: CommitWaiter {
     /// parts. They do not count towards the transaction's size limit, so they are split over several parts if they are
     /// large.
     private func post(to outbox: TransactionOutbox, isAwaited: Bool = true) -> Int {
-        let known = posts.lastIndex {
+        let existingPlace = posts.lastIndex {
             $0.outbox === outbox && $0.isAwaited == isAwaited && $0.deadLetterBytes < Limits.rolledForwardBytes
         }
-        if let known { return known }
+        if let existingPlace { return existingPlace }
         posts.append(Post(outbox: outbox, isAwaited: isAwaited))
         return posts.count - 1
     }
@@ -455,7 +473,8 @@ final class TransactionEnd: CommitWaiter {
         for part in preparation?.parts ?? [] {
             guard let queue = node.quorum.queue(part.queue), !queue.isDeleted else { continue }
             let outbox = node.rollForward.outbox(for: .queue(part.queue), in: node)
-            posts[post(to: outbox)].manifest.settle(part.name, part.settlement)
+            let place = post(to: outbox)
+            posts[place].manifest.settle(part.name, part.settlement)
         }
         for place in posts.indices {
             // If the transaction came from another node, do not wait for the messages that are passed on from here,
@@ -465,20 +484,21 @@ final class TransactionEnd: CommitWaiter {
             let isAwaited = post.isAwaited && origin == nil
             posts[place].number = post.outbox.post(post.manifest, of: self, isAwaited: isAwaited)
             if isRepeated { post.outbox.repeatsUpTo = posts[place].number }
-            if isAwaited { awaited += 1 } else if post.isAwaited { isIncomplete = true }
+            if isAwaited { pendingParts += 1 } else if post.isAwaited { isIncomplete = true }
         }
         if let inbox, let mark = marks.last { inbox.write(mark.transaction, in: node) }
     }
 
     /// Makes the commit wait until the mirrors of the changed queues have the changes too.
     private func awaitMirrors() {
-        let leaders = heldBack + changedBefore.filter { before in !heldBack.contains { $0 === before } }
-        awaited += leaders.count
+        let otherLeaders = previouslyChangedLeaders.filter { leader in !heldBackLeaders.contains { $0 === leader } }
+        let leaders = heldBackLeaders + otherLeaders
+        pendingParts += leaders.count
         for leader in leaders { leader.wait(.commit(self)) }
     }
 
     /// The commit has dead-lettered a message of a mirrored queue: it waits until the mirrors have dropped the message.
-    func awaitMirroredDeadLetter() { awaited += 1 }
+    func awaitMirroredDeadLetter() { pendingParts += 1 }
 
     /// A part has failed, or its outcome is unknown.
     func noteIncomplete() { isIncomplete = true }
@@ -498,11 +518,16 @@ final class TransactionEnd: CommitWaiter {
             carryOut(returns.removeFirst(), from: channel, in: node)
         }
         guard returns.isEmpty else { return false }
-        for _ in 0..<min(forwarded.count, node.slice(Limits.sliceEntries)) {
-            forward(forwarded.removeFirst(), on: channel, in: node)
+        for _ in 0..<min(settlementsToForward.count, node.slice(Limits.sliceEntries)) {
+            forward(settlementsToForward.removeFirst(), on: channel, in: node)
         }
-        guard forwarded.isEmpty else { return false }
-        if let channel { for queue in forwardedTo where queue.commit(self, of: channel) { awaited += 1 } }
+        guard settlementsToForward.isEmpty else { return false }
+        if let channel {
+            for queue in forwardedTo {
+                let answersLater = queue.commit(self, of: channel)
+                if answersLater { pendingParts += 1 }
+            }
+        }
         forwardedTo = []
         phase = .awaitingParts
         releaseRelays()
@@ -514,29 +539,29 @@ final class TransactionEnd: CommitWaiter {
         let (delivery, settlement) = pending
         let queue = delivery.queue.takeUnretainedValue()
         guard let channel else {
-            for (relay, inner) in kept { _ = relay.settle(delivery, settlement, on: inner) }
+            for (relay, relayChannel) in keptChannels { _ = relay.settle(delivery, settlement, on: relayChannel) }
             return node.settle(delivery.entry, of: queue, settlement)
         }
-        guard let held = channel.unacked.settle(delivery.tag, from: .pending) else { return }
+        guard let heldDelivery = channel.unacked.settle(delivery.tag, from: .pending) else { return }
         // The quorum queue gets this settlement through the outbox.
         guard Preparation.lasting(settlement, of: delivery) == nil else {
-            return channel.conclude(settlement, of: held)
+            return channel.conclude(settlement, of: heldDelivery)
         }
         if !queue.isLocal, !forwardedTo.contains(where: { $0 === queue }) { forwardedTo.append(queue) }
-        channel.apply(settlement, to: held)
+        channel.apply(settlement, to: heldDelivery)
     }
 
     /// Commits what was settled through the relays that were kept, and closes their channels.
     private func releaseRelays() {
-        for (relay, inner) in kept { relay.letGo(inner) }
-        kept = []
+        for (relay, relayChannel) in keptChannels { relay.letGo(relayChannel) }
+        keptChannels = []
     }
 
     /// Answers the client when every part is done. The client gets an error if a part is or may be lost. That happens
     /// if an acknowledgement arrived after its delivery was requeued because a node or a link failed, or if it is
     /// unknown which nodes have a message of a mirrored queue.
     private func answerIfDone(in node: Node) {
-        guard phase == .awaitingParts, awaited == 0 else { return }
+        guard phase == .awaitingParts, pendingParts == 0 else { return }
         phase = .over
         if let ended { return ended(!isIncomplete) }
         guard let channel = waitingChannel(in: node) else { return }

@@ -31,7 +31,7 @@ final class TransactionInbox {
     func write(_ transaction: UInt64, in node: Node) {
         guard transaction > mark else { return }
         node.keep([], in: marks, as: transaction)
-        while marks.readyCount > 1, let former = marks.removeFirst() { node.drop(former, of: marks.queue) }
+        while marks.readyCount > 1, let olderMark = marks.removeFirst() { node.drop(olderMark, of: marks.queue) }
     }
 
     /// Called when the current commit is durable. Lets the next waiting commit begin.

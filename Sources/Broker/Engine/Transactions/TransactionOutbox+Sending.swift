@@ -6,31 +6,31 @@ extension TransactionOutbox {
     // MARK: To a node
 
     /// Sends the steps that the relay has room for. At the home they form a single transaction.
-    func send(to home: UInt32, from first: Int) {
+    func send(to home: UInt32, from firstStep: Int) {
         guard let (relay, channel) = connect(to: home) else {
             if areTargetsDeleted { return isTaken() }
             stopWaiting(for: home)
             return node.rollForward.retryLater(in: node)
         }
-        var next = first
+        var nextStep = firstStep
         // If sending stops early, remember where to resume.
-        defer { if case .sending = phase { phase = .sending(next: next) } }
-        let end = min(steps.count, first + node.slice(Limits.sliceEntries))
-        while next < end {
+        defer { if case .sending = phase { phase = .sending(next: nextStep) } }
+        let end = min(steps.count, firstStep + node.slice(Limits.sliceEntries))
+        while nextStep < end {
             // `hasRoom` resumes sending.
             guard !relay.isBackedUp else { return }
-            switch steps[next] {
+            switch steps[nextStep] {
             case .message(let message, _): guard send(message, on: channel, of: relay) else { return }
             // Only quorum queues keep deliveries for a transaction.
             case .settlement: break
             case .end(let transaction):
                 relay.send(RelayMark(transaction: transaction, isRepeated: transaction <= repeatsUpTo), on: channel)
             }
-            next += 1
+            nextStep += 1
         }
-        guard next == steps.count else { return node.rollForward.note(self) }
+        guard nextStep == steps.count else { return node.rollForward.note(self) }
         phase = .sent
-        if case .end(let last)? = steps.last { repeatsUpTo = max(repeatsUpTo, last) }
+        if case .end(let lastTransaction)? = steps.last { repeatsUpTo = max(repeatsUpTo, lastTransaction) }
         relay.commit(channel, for: self)
         #if PLANTED_FAULTS
             if node.plantedFault == .settleWhenSent { isTaken() }

@@ -35,8 +35,8 @@ final class TransactionOutbox: CommitWaiter {
     var isNoted = false
 
     /// The last transaction that is durable here, and the last one that the participant has stored.
-    private var durable: UInt64 = 0
-    private var done: UInt64 = 0
+    private var lastDurable: UInt64 = 0
+    private var lastStored: UInt64 = 0
     /// The last transaction from before the node's restart.
     private var lastRestored: UInt64 = 0
     /// The last transaction that a home may have received before; see `RelayMark.isRepeated`.
@@ -57,7 +57,7 @@ final class TransactionOutbox: CommitWaiter {
     var phase = Phase.sending(next: 0)
     /// The sequences of messages that the participant has stored, but that are still behind others in `messages`.
     /// Messages are removed only from the front.
-    private var settled: Set<UInt64> = []
+    private var settledSequences: Set<UInt64> = []
     /// Whether messages are being read back from the journal.
     var isFetching = false
     /// The connection to a home.
@@ -75,7 +75,7 @@ final class TransactionOutbox: CommitWaiter {
     /// Whether everything has been handed over. The last manifest may still be there.
     var isEmpty: Bool {
         let manifestCount = manifests.ready.count
-        let areManifestsDone = manifestCount == 0 || manifests.ready[manifestCount - 1].sequence <= done
+        let areManifestsDone = manifestCount == 0 || manifests.ready[manifestCount - 1].sequence <= lastStored
         return areManifestsDone && messages.readyCount == 0
     }
 
@@ -106,7 +106,8 @@ final class TransactionOutbox: CommitWaiter {
     private func write(_ manifest: OutboxManifest) -> UInt64 {
         // The participant ignores numbers that it has seen. The clock keeps new numbers above old ones even if the
         // journal was lost.
-        let number = max(messages.lastSequence + 1, manifests.lastSequence + 1, node.wallMilliseconds * 1_000)
+        let wallMicroseconds = node.wallMilliseconds * 1_000
+        let number = max(messages.lastSequence + 1, manifests.lastSequence + 1, wallMicroseconds)
         node.keep(manifest.bytes, in: manifests, as: number)
         messages.lastSequence = number
         return number
@@ -114,15 +115,15 @@ final class TransactionOutbox: CommitWaiter {
 
     /// Called when the transactions up to `number` are durable on this node, so that they may be sent.
     func isDurable(upTo number: UInt64) {
-        durable = max(durable, number)
+        lastDurable = max(lastDurable, number)
         node.rollForward.note(self)
     }
 
     /// The two queues have been restored from the journal.
     func restored() {
-        durable = manifests.lastSequence
-        lastRestored = durable
-        repeatsUpTo = durable
+        lastDurable = manifests.lastSequence
+        lastRestored = lastDurable
+        repeatsUpTo = lastDurable
         // Transient messages are lost, but manifests still name them: their sequences must not be used again.
         messages.lastSequence = max(messages.lastSequence, manifests.lastSequence)
         node.rollForward.note(self)
@@ -133,7 +134,10 @@ final class TransactionOutbox: CommitWaiter {
     /// Does one slice of the pending work.
     func proceed() {
         guard !isFetching, node.isServing, node.store.failure == nil, !node.isShuttingDown else { return }
-        if steps.isEmpty, !gather() { return endIfUnused() }
+        if steps.isEmpty {
+            let hasSteps = gather()
+            guard hasSteps else { return endIfUnused() }
+        }
         switch phase {
         case .sending(let next):
             switch participant {
@@ -157,12 +161,12 @@ final class TransactionOutbox: CommitWaiter {
     private func gather() -> Bool {
         phase = .sending(next: 0)
         var bytes = 0
-        var place = manifests.ready.firstPlace(from: done + 1) { $0.sequence }
+        var place = manifests.ready.firstPlace(from: lastStored + 1) { $0.sequence }
         while place < manifests.ready.count, steps.count < node.slice(Limits.rolledForwardSteps),
             bytes < Limits.rolledForwardBytes
         {
             let manifest = manifests.ready[place]
-            guard manifest.sequence <= durable else { break }
+            guard manifest.sequence <= lastDurable else { break }
             guard !manifest.isCold else {
                 // Send the transactions that are in memory first.
                 if steps.isEmpty { readBack(manifests, from: place) }
@@ -191,12 +195,12 @@ final class TransactionOutbox: CommitWaiter {
 
     /// The entries of a manifest that is in memory; nil if they are malformed.
     private func items(of manifest: QueueEntry) -> [OutboxManifest.Item]? {
-        let found = node.store.withJournaledBytes(of: manifest.record) { bytes -> [OutboxManifest.Item]? in
+        let decodedItems = node.store.withJournaledBytes(of: manifest.record) { bytes -> [OutboxManifest.Item]? in
             MessageRecord.shape(journaled: bytes).flatMap {
                 OutboxManifest.items(bytes.dropFirst($0.bodyOffset - MessageRecord.memoryBytes))
             }
         }
-        return found ?? nil
+        return decodedItems ?? nil
     }
 
     /// Bytes of a message and of the ids of its queues. The size of the message's header is known only while
@@ -222,7 +226,7 @@ final class TransactionOutbox: CommitWaiter {
         isFetching = true
         queue.fetch(coldEntries) { [self] fetch in
             isFetching = false
-            for (index, known) in coldEntries.enumerated() { queue.warm(known, from: fetch, index) }
+            for (index, entry) in coldEntries.enumerated() { queue.warm(entry, from: fetch, index) }
             node.rollForward.note(self)
         }
     }
@@ -239,8 +243,10 @@ final class TransactionOutbox: CommitWaiter {
     /// of them that the quorum queue still holds by then was never committed.
     private func abortUncommitted() {
         guard !inDoubt.isEmpty, case .queue(let id) = participant else { return }
-        let next = manifests.ready.firstPlace(from: done + 1) { $0.sequence }
-        guard next == manifests.ready.count || manifests.ready[next].sequence > lastRestored else { return }
+        let firstUnsentPlace = manifests.ready.firstPlace(from: lastStored + 1) { $0.sequence }
+        let hasSentAllRestored =
+            firstUnsentPlace == manifests.ready.count || manifests.ready[firstUnsentPlace].sequence > lastRestored
+        guard hasSentAllRestored else { return }
         for name in inDoubt { node.quorum.queue(id)?.tell { $0.abort(name) } }
         inDoubt = []
     }
@@ -252,20 +258,21 @@ final class TransactionOutbox: CommitWaiter {
         relay = nil
         channel = nil
         if case .sent = phase { isUncertain = true }
-        guard case .settling = phase else {
-            phase = .sending(next: 0)
-            // Wait a little: the other node may be up and refuse only for now.
-            return node.rollForward.retryLater(in: node)
-        }
+        // If the participant has already stored the steps, nothing needs to be sent again.
+        if case .settling = phase { return }
+        phase = .sending(next: 0)
+        // Wait a little: the other node may be up and refuse only for now.
+        node.rollForward.retryLater(in: node)
     }
 
     /// Marks the commits that have messages for mirrored queues as incomplete, after their steps had to be sent twice.
     /// If the home applied the steps the first time, it ignored the repeat. A message may then be lost, if the home
     /// stopped leading its queue before the mirrors received it.
     private func noteUncertain() {
-        for case .message(let message, let transaction) in steps
-        where message.targets.contains(where: { node.queue(id: $0)?.mirroring != nil }) {
-            for posted in waiting where posted.transaction == transaction { posted.end.noteIncomplete() }
+        for case .message(let message, let transaction) in steps {
+            let hasMirroredTarget = message.targets.contains { node.queue(id: $0)?.mirroring != nil }
+            guard hasMirroredTarget else { continue }
+            for commit in waiting where commit.transaction == transaction { commit.end.noteIncomplete() }
         }
     }
 
@@ -275,13 +282,13 @@ final class TransactionOutbox: CommitWaiter {
     func stopWaiting(for home: UInt32) {
         guard checkedVersion != node.topology.version else { return }
         checkedVersion = node.topology.version
-        var abandoned: [TransactionEnd] = []
-        waiting.removeAll { posted in
-            guard posted.isAwaited, hasNewLeader(posted.transaction, after: home) else { return false }
-            abandoned.append(posted.end)
+        var abandonedCommits: [TransactionEnd] = []
+        waiting.removeAll { commit in
+            guard commit.isAwaited, hasNewLeader(commit.transaction, after: home) else { return false }
+            abandonedCommits.append(commit.end)
             return true
         }
-        for end in abandoned { end.partEnded(isDone: false, in: node) }
+        for end in abandonedCommits { end.partEnded(isDone: false, in: node) }
     }
 
     /// Whether a transaction has a message for a queue that this home led when it was committed and does not lead now.
@@ -289,7 +296,10 @@ final class TransactionOutbox: CommitWaiter {
         guard let manifest = manifests.entry(transaction), !manifest.isCold else { return false }
         return (items(of: manifest) ?? []).contains { item in
             guard case .message(let message) = item else { return false }
-            return message.targets.contains { id in node.queue(id: id).map { $0.home?.node != home } ?? false }
+            return message.targets.contains { id in
+                guard let queue = node.queue(id: id) else { return false }
+                return queue.home?.node != home
+            }
         }
     }
 
@@ -302,17 +312,17 @@ final class TransactionOutbox: CommitWaiter {
 
     /// The participant has stored all current steps, or does not exist any more.
     func isTaken() {
-        guard case .end(let last)? = steps.last else { return }
+        guard case .end(let lastTransaction)? = steps.last else { return }
         if isUncertain { noteUncertain() }
         isUncertain = false
-        done = last
+        lastStored = lastTransaction
         phase = .settling(next: 0)
         abortUncommitted()
         node.rollForward.note(self)
-        let count = waiting.firstIndex { $0.transaction > last } ?? waiting.count
-        let ends = waiting.prefix(count)
-        waiting.removeFirst(count)
-        for posted in ends where posted.isAwaited { posted.end.partEnded(isDone: true, in: node) }
+        let storedCount = waiting.firstIndex { $0.transaction > lastTransaction } ?? waiting.count
+        let storedCommits = waiting.prefix(storedCount)
+        waiting.removeFirst(storedCount)
+        for commit in storedCommits where commit.isAwaited { commit.end.partEnded(isDone: true, in: node) }
     }
 
     /// Removes the messages that have been sent, in slices.
@@ -321,16 +331,21 @@ final class TransactionOutbox: CommitWaiter {
         for step in steps[first..<end] {
             // Transient messages are gone after a restart.
             guard case .message(let message, _) = step, messages.entry(message.sequence) != nil else { continue }
-            settled.insert(message.sequence)
-            while let head = messages.firstEntry, settled.remove(head.sequence) != nil { dropFirst(of: messages) }
+            settledSequences.insert(message.sequence)
+            while let head = messages.firstEntry, settledSequences.remove(head.sequence) != nil {
+                dropFirst(of: messages)
+            }
         }
         node.rollForward.note(self)
-        guard end == steps.count else { return phase = .settling(next: end) }
+        guard end == steps.count else {
+            phase = .settling(next: end)
+            return
+        }
         // Remove a manifest after its messages. Keep the newest manifest, because it records the last transaction
         // number.
-        while manifests.readyCount > 1, let manifest = manifests.firstEntry, manifest.sequence <= done,
-            messages.firstEntry.map({ $0.sequence > manifest.sequence }) ?? true
-        {
+        while manifests.readyCount > 1, let manifest = manifests.firstEntry, manifest.sequence <= lastStored {
+            let hasMessagesLeft = messages.firstEntry.map { $0.sequence <= manifest.sequence } ?? false
+            if hasMessagesLeft { break }
             dropFirst(of: manifests)
         }
         steps = []

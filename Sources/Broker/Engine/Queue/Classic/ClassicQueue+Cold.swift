@@ -47,20 +47,27 @@ extension ClassicQueue {
         }
         // Read ahead once the checked messages at the head amount to less than half a run.
         reading.untilCheck -= 1
-        let isDue =
-            sorted.isEmpty
-            ? reading.checkedUpTo < head.sequence + UInt64(reading.runLength / 2) : reading.untilCheck < 0
+        let isDue: Bool
+        if sorted.isEmpty {
+            let halfRun = UInt64(reading.runLength / 2)
+            isDue = reading.checkedUpTo < head.sequence + halfRun
+        } else {
+            // The sequences in `sorted` may have gaps, so count the messages taken instead.
+            isDue = reading.untilCheck < 0
+        }
         if isDue, !reading.isUnderWay { fetch(from: max(head.sequence, reading.checkedUpTo + 1)) }
         return true
     }
 
+    /// Reads back the next run of cold messages: first those in `sorted`, then those in `ready` from `sequence` on.
     private func fetch(from sequence: UInt64) {
-        var entries: [QueueEntry] = []
+        var coldEntries: [QueueEntry] = []
         var bytes = 0
+        /// Adds a message to the run if it is cold. Returns false if the run is already full.
         func add(_ entry: QueueEntry) -> Bool {
-            guard entries.count < reading.runLength, bytes < Limits.fetchedBytes else { return false }
+            guard coldEntries.count < reading.runLength, bytes < Limits.fetchedBytes else { return false }
             if entry.isCold {
-                entries.append(entry)
+                coldEntries.append(entry)
                 bytes += Int(entry.bodyBytes)
             }
             return true
@@ -68,18 +75,20 @@ extension ClassicQueue {
         let visitedAllSorted = sorted.visit(limit: reading.runLength, add)
         if visitedAllSorted {
             var place = ready.firstPlace(from: sequence) { $0.sequence }
+            // Limit the search, because there may be very many messages that are in memory already.
             let end = min(ready.count, place + 2 * reading.runLength)
             while place < end, add(ready[place]) { place += 1 }
             if place > 0 { reading.checkedUpTo = max(reading.checkedUpTo, ready[place - 1].sequence) }
         }
         // Check again after half of this run. A run has fewer messages than `runLength` if it reached the byte limit.
-        reading.untilCheck = (bytes < Limits.fetchedBytes ? reading.runLength : entries.count) / 2
-        guard !entries.isEmpty else { return }
+        let actualRunLength = bytes < Limits.fetchedBytes ? reading.runLength : coldEntries.count
+        reading.untilCheck = actualRunLength / 2
+        guard !coldEntries.isEmpty else { return }
         reading.runLength = min(reading.runLength * 2, Limits.fetchedMost)
         reading.isUnderWay = true
-        fetch(entries) { [self] fetch in
+        fetch(coldEntries) { [self] fetch in
             reading.isUnderWay = false
-            for (index, entry) in entries.enumerated() { warm(entry, from: fetch, index) }
+            for (index, entry) in coldEntries.enumerated() { warm(entry, from: fetch, index) }
             fetched()
         }
     }
@@ -95,25 +104,24 @@ extension ClassicQueue {
     }
 
     /// Replaces a cold entry by the message that was read back, if it is still in the queue and still cold.
-    func warm(_ requested: QueueEntry, from fetch: JournalFetch, _ index: Int) {
-        guard !queue.isDeleted,
-            update(
-                requested.sequence,
-                { [self] entry in
-                    guard entry.isCold, entry.location == requested.location else { return nil }
-                    return warmed(entry, from: fetch, index)
-                })
-        else { return }
-        coldReady -= 1
+    func warm(_ requestedEntry: QueueEntry, from fetch: JournalFetch, _ index: Int) {
+        guard !queue.isDeleted else { return }
+        let isReplaced = update(requestedEntry.sequence) { [self] entry in
+            guard entry.isCold, entry.location == requestedEntry.location else { return nil }
+            return warmed(entry, from: fetch, index)
+        }
+        if isReplaced { coldReady -= 1 }
     }
 
+    /// The entry of a message that was read back. If the read failed or found another record, reports a failure of the
+    /// store and returns nil.
     func warmed(_ entry: QueueEntry, from fetch: JournalFetch, _ index: Int) -> QueueEntry? {
         do throws(StorageError) {
-            guard let warmed = try found(entry, in: fetch, index) else {
+            guard let warmEntry = try found(entry, in: fetch, index) else {
                 node.store.fail(misplaced: entry.location)
                 return nil
             }
-            return warmed
+            return warmEntry
         } catch {
             node.store.fail(error)
             return nil
@@ -125,9 +133,9 @@ extension ClassicQueue {
         _ entry: QueueEntry, in fetch: JournalFetch, _ index: Int
     ) throws(StorageError) -> QueueEntry? {
         let name = MessageName(queue: queue.id, sequence: entry.sequence)
-        let record = try fetch.withRecord(index) { found -> RecordPosition? in
+        let record = try fetch.withRecord(index) { journalRecord -> RecordPosition? in
             // Make sure that the record at this location really belongs to this message.
-            guard let publish = PublishRecord(found), publish.names(name), !publish.shape.isChunked else {
+            guard let publish = PublishRecord(journalRecord), publish.names(name), !publish.shape.isChunked else {
                 return nil
             }
             return node.store.allocate(readBack: publish, at: entry.location)
@@ -155,34 +163,24 @@ extension ClassicQueue {
     func evict(keeping keptBytes: Int, budget: inout Int) -> Bool {
         guard !queue.isDeleted, readyCount > 0 else { return false }
         // Share `keptBytes` among the priority levels, because the head of any level may soon be the head of the queue.
-        return levels.contains { evict($0, keeping: keptBytes / levels.count, &budget) }
+        for level in levels {
+            let mayHaveMore = evict(level, keeping: keptBytes / levels.count, &budget)
+            if mayHaveMore { return true }
+        }
+        return false
     }
 
+    /// Evicts the messages of one priority level. Returns true if the budget ran out.
     private func evict(_ level: Int, keeping keptBytes: Int, _ budget: inout Int) -> Bool {
-        let hasLate = eviction[level].lateBytes > keptBytes
-        guard hasLate || eviction[level].doneAt != lastSequence else { return false }
-        var count = 0
-        var bytes = 0
-        // Find the sequence of the last message at the head that stays in memory.
-        var kept = sequence(ofArrival: 0, in: level)
-        func keeps(_ entry: QueueEntry) -> Bool {
-            guard count < Limits.keptWarm / levels.count, bytes < keptBytes, self.level(of: entry) == level else {
-                return false
-            }
-            count += 1
-            bytes += Int(entry.bodyBytes) + MessageRecord.memoryBytes + Limits.fetchedOverhead
-            kept = entry.sequence
-            return true
-        }
-        if sorted.visit(after: kept, keeps) {
-            var place = 0
-            while place < ready.count, keeps(ready[place]) { place += 1 }
-        }
-        spill(level, behind: kept, &budget)
+        let hasManyLateMessages = eviction[level].lateBytes > keptBytes
+        guard hasManyLateMessages || eviction[level].doneAt != lastSequence else { return false }
+        let lastKeptSequence = lastSequenceToKeep(in: level, keptBytes: keptBytes)
+        spill(level, behind: lastKeptSequence, &budget)
+        let hasEvictedAll = evict(level, behind: lastKeptSequence, &budget)
         // Once everything possible has been evicted, there is nothing to do until a message arrives.
-        if evict(level, behind: kept, &budget) { eviction[level].doneAt = lastSequence }
+        if hasEvictedAll { eviction[level].doneAt = lastSequence }
         guard budget > 0 else { return true }
-        if hasLate {
+        if hasManyLateMessages {
             // Start again at the head, now that enough late messages have accumulated. If eviction restarted for every
             // late message, it would never reach the newest messages.
             let progress = eviction[level]
@@ -191,41 +189,66 @@ extension ClassicQueue {
         return false
     }
 
+    /// The sequence of the last message at the head of a level that stays in memory.
+    private func lastSequenceToKeep(in level: Int, keptBytes: Int) -> UInt64 {
+        var count = 0
+        var bytes = 0
+        var lastKeptSequence = sequence(ofArrival: 0, in: level)
+        func keepIfRoom(_ entry: QueueEntry) -> Bool {
+            guard count < Limits.keptWarm / levels.count, bytes < keptBytes, self.level(of: entry) == level else {
+                return false
+            }
+            count += 1
+            bytes += Int(entry.bodyBytes) + MessageRecord.memoryBytes + Limits.fetchedOverhead
+            lastKeptSequence = entry.sequence
+            return true
+        }
+        let keptAllSorted = sorted.visit(after: lastKeptSequence, keepIfRoom)
+        if keptAllSorted {
+            var place = 0
+            while place < ready.count, keepIfRoom(ready[place]) { place += 1 }
+        }
+        return lastKeptSequence
+    }
+
     /// Notes that a message was inserted into `sorted`, so that it is checked for eviction even if later messages
     /// already were.
     func noteLate(_ entry: QueueEntry) {
         guard !entry.isCold else { return }
         let level = level(of: entry)
-        guard entry.sequence <= max(eviction[level].spilledUpTo, eviction[level].readyEvictedUpTo) else {
-            return eviction[level].doneAt = nil
+        let checkedUpTo = max(eviction[level].spilledUpTo, eviction[level].readyEvictedUpTo)
+        if entry.sequence <= checkedUpTo {
+            eviction[level].lateBytes += Int(entry.bodyBytes) + MessageRecord.memoryBytes + Limits.fetchedOverhead
+        } else {
+            // Eviction has not passed this position yet, so its next run will find the message.
+            eviction[level].doneAt = nil
         }
-        eviction[level].lateBytes += Int(entry.bodyBytes) + MessageRecord.memoryBytes + Limits.fetchedOverhead
     }
 
     /// Writes messages to the journal that are not there yet, so that they can be evicted later.
-    private func spill(_ level: Int, behind kept: UInt64, _ budget: inout Int) {
-        _ = replace(in: level, after: max(kept, eviction[level].spilledUpTo)) { entry in
+    private func spill(_ level: Int, behind lastKeptSequence: UInt64, _ budget: inout Int) {
+        _ = replace(in: level, after: max(lastKeptSequence, eviction[level].spilledUpTo)) { entry in
             // Let the disk catch up first.
             guard budget > 0, !node.store.isBusy,
-                let spilled = entry.isJournaled ? entry : node.store.spill(entry, of: queue)
+                let journaledEntry = entry.isJournaled ? entry : node.store.spill(entry, of: queue)
             else { return nil }
             budget -= 1
             eviction[level].spilledUpTo = entry.sequence
-            return spilled
+            return journaledEntry
         }
     }
 
-    /// Evicts the messages of a level that follow the sequence `kept`. Returns whether no message is left to be
+    /// Evicts the messages of a level that follow `lastKeptSequence`. Returns whether no message is left to be
     /// evicted.
-    private func evict(_ level: Int, behind kept: UInt64, _ budget: inout Int) -> Bool {
-        replace(in: level, after: max(kept, eviction[level].evictedUpTo)) { entry in
+    private func evict(_ level: Int, behind lastKeptSequence: UInt64, _ budget: inout Int) -> Bool {
+        replace(in: level, after: max(lastKeptSequence, eviction[level].evictedUpTo)) { entry in
             guard budget > 0, entry.sequence <= eviction[level].spilledUpTo,
-                let evicted = entry.isCold ? entry : node.store.eviction.evicted(entry)
+                let evictedEntry = entry.isCold ? entry : node.store.eviction.evicted(entry)
             else { return nil }
             budget -= 1
-            if evicted.isCold, !entry.isCold { coldReady += 1 }
+            if evictedEntry.isCold, !entry.isCold { coldReady += 1 }
             eviction[level].evictedUpTo = entry.sequence
-            return evicted
+            return evictedEntry
         }
     }
 
@@ -237,11 +260,12 @@ extension ClassicQueue {
             isInLevel = self.level(of: entry) == level
             return isInLevel ? change(entry) : nil
         }
+        // Stopping at the first message of the next level counts as reaching the end.
         guard replacedAllSorted else { return !isInLevel }
         var place = ready.firstPlace(from: max(sequence, eviction[level].readyEvictedUpTo) + 1) { $0.sequence }
         while place < ready.count {
-            guard let changed = change(ready[place]) else { return false }
-            ready[place] = changed
+            guard let changedEntry = change(ready[place]) else { return false }
+            ready[place] = changedEntry
             place += 1
         }
         return true

@@ -41,13 +41,16 @@ extension ClassicQueue {
 
     /// Whether the first message can be dropped or dead-lettered now. If not, the queue retries later.
     func canDropHead() -> Bool {
-        guard queue.deadLetters != nil || !node.areLimitsFinal, let head = firstEntry else { return true }
+        // While the limits are not final, the queue may still turn out to have a dead-letter exchange.
+        let mayNeedDeadLetter = queue.deadLetters != nil || !node.areLimitsFinal
+        guard mayNeedDeadLetter, let head = firstEntry else { return true }
         guard node.store.failure == nil else { return false }
         guard node.mayDeadLetter, isCommitted(head) else {
             retryDeadLetteringLater()
             return false
         }
         if coldReady > 0, !prepareHead() { return false }
+        // Use the current first entry, because `prepareHead` may have replaced it with the one that it read back.
         return isWhole(firstEntry ?? head)
     }
 
@@ -133,10 +136,10 @@ extension ClassicQueue {
         fetch(coldEntries) { [self] fetch in
             deadLettering.isFetching = false
             guard !queue.isDeleted else { return dropRejected() }
-            for (index, requested) in coldEntries.enumerated() {
-                _ = rejected.update(requested.sequence) { [self] entry in
+            for (index, requestedEntry) in coldEntries.enumerated() {
+                _ = rejected.update(requestedEntry.sequence) { [self] entry in
                     // The journal may have moved the message meanwhile.
-                    guard entry.isCold, entry.location == requested.location else { return nil }
+                    guard entry.isCold, entry.location == requestedEntry.location else { return nil }
                     return warmed(entry, from: fetch, index)
                 }
             }

@@ -33,8 +33,8 @@ extension ClassicQueue {
     func update(_ sequence: UInt64, _ change: (QueueEntry) -> QueueEntry?) -> Bool {
         let place = ready.firstPlace(from: sequence) { $0.sequence }
         if place < ready.count, ready[place].sequence == sequence {
-            guard let changed = change(ready[place]) else { return false }
-            ready[place] = changed
+            guard let changedEntry = change(ready[place]) else { return false }
+            ready[place] = changedEntry
             return true
         }
         return sorted.update(sequence, change) || rejected.update(sequence, change)
@@ -46,8 +46,8 @@ extension ClassicQueue {
         var ranges = sorted.sequenceRuns
         for place in 0..<ready.count {
             let sequence = ready[place].sequence
-            if let last = ranges.last, last.upperBound + 1 == sequence {
-                ranges[ranges.count - 1] = last.lowerBound...sequence
+            if let lastRange = ranges.last, lastRange.upperBound + 1 == sequence {
+                ranges[ranges.count - 1] = lastRange.lowerBound...sequence
             } else {
                 ranges.append(sequence...sequence)
             }
@@ -64,31 +64,32 @@ extension ClassicQueue {
         readyEntries(after: max(range.lowerBound, 1) - 1, through: range.upperBound, limit: .max)
     }
 
-    /// Up to `limit` ready messages with sequences above `sequence` and up to `last`.
-    func readyEntries(after sequence: UInt64, through last: UInt64, limit: Int) -> [QueueEntry] {
-        var found: [QueueEntry] = []
+    /// Up to `limit` ready messages with sequences above `sequence` and up to `upperBound`.
+    func readyEntries(after sequence: UInt64, through upperBound: UInt64, limit: Int) -> [QueueEntry] {
+        var entries: [QueueEntry] = []
         sorted.visit(after: sequence) { entry in
-            guard entry.sequence <= last, found.count < limit else { return false }
-            found.append(entry)
+            guard entry.sequence <= upperBound, entries.count < limit else { return false }
+            entries.append(entry)
             return true
         }
         // All requeued messages come before those that were never delivered.
         var place = ready.firstPlace(from: sequence + 1) { $0.sequence }
-        while found.count < limit, place < ready.count, ready[place].sequence <= last {
-            if ready[place].sequence > sequence { found.append(ready[place]) }
+        while entries.count < limit, place < ready.count, ready[place].sequence <= upperBound {
+            if ready[place].sequence > sequence { entries.append(ready[place]) }
             place += 1
         }
-        return found
+        return entries
     }
 
     /// The number of ready messages whose arrival number is at most `arrival`.
     func readyCount(through arrival: UInt64) -> Int {
+        // The index of the first later message equals the number of messages before it.
         var count = ready.firstPlace(from: arrival + 1) { $0.sequence }
         if !ready.isEmpty, ready.first.sequence > arrival { count = 0 }
-        let last = highestSequence(ofArrival: arrival)
+        let upperBound = highestSequence(ofArrival: arrival)
         _ = sorted.visit(limit: .max) { entry in
             if entry.arrival <= arrival { count += 1 }
-            return entry.sequence < last
+            return entry.sequence < upperBound
         }
         return count
     }

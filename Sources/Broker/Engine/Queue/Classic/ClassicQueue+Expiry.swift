@@ -7,10 +7,12 @@ extension ClassicQueue {
         // A mirror does not expire messages, because its leader does.
         guard queue.isLocal else { return true }
         var budget = node.slice(Limits.sliceEntries)
-        while let expiry = firstExpiry, expiry < node.now.nanoseconds + (includingNow ? 1 : 0) {
+        let expiryCutoff = node.now.nanoseconds + (includingNow ? 1 : 0)
+        while let expiry = firstExpiry, expiry < expiryCutoff {
             // A message that was still valid when it arrived for a waiting consumer is delivered, not dropped.
             let isForConsumer = arrivalForConsumer.map { $0.nanoseconds <= expiry } ?? false
             guard budget > 0, !isForConsumer else {
+                // Check again in the next tick.
                 watch(until: Instant(nanoseconds: node.now.nanoseconds + 1))
                 return isForConsumer
             }
@@ -50,14 +52,14 @@ extension ClassicQueue {
     /// Sets an expiry timer, unless an earlier one is set. A later timer that this one replaces still fires, but finds
     /// nothing to do.
     private func watch(until deadline: Instant) {
-        if let watched = watchedExpiry, watched <= deadline { return }
+        if let currentDeadline = watchedExpiry, currentDeadline <= deadline { return }
         watchedExpiry = deadline
         node.watch(queue, until: deadline)
     }
 
     /// The queue's timer has fired: for an expired head, or to retry dead-lettering.
     func expiryIsDue() {
-        if let watched = watchedExpiry, watched <= node.now { watchedExpiry = nil }
+        if let deadline = watchedExpiry, deadline <= node.now { watchedExpiry = nil }
         retryDeadLetteringIfDue()
         if hasExpiring { _ = dropExpired() }
         // Deliveries may have stopped because expired messages used up the tick's budget.

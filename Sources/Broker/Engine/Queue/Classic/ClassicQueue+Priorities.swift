@@ -34,9 +34,14 @@ extension ClassicQueue {
         for level in levels {
             sorted.visit(after: sequence(ofArrival: 0, in: level)) { entry in
                 guard self.level(of: entry) == level else { return false }
-                let isNew = entry.sequence > takenUpTo[level]
-                ranges.append(entry.sequence...(isNew ? sequence(ofArrival: lastArrival, in: level) : entry.sequence))
-                return !isNew
+                let wasTakenBefore = entry.sequence <= takenUpTo[level]
+                if wasTakenBefore {
+                    ranges.append(entry.sequence...entry.sequence)
+                    return true
+                }
+                // One range covers the rest of this level, so stop visiting it.
+                ranges.append(entry.sequence...sequence(ofArrival: lastArrival, in: level))
+                return false
             }
         }
         return ranges

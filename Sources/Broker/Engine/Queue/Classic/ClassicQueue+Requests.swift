@@ -23,20 +23,19 @@ extension ClassicQueue {
         default: break
         }
         let wait = pending.wait ?? (lastArrival, node.now.advanced(milliseconds: Limits.catchUpMilliseconds))
-        guard mustDropHead(through: wait.arrival), !deadLettering.isBehind, node.store.failure == nil else {
-            return true
-        }
+        let shouldWait = mustDropHead(through: wait.arrival) && !deadLettering.isBehind && node.store.failure == nil
+        guard shouldWait else { return true }
         guard node.now < wait.deadline else {
             deadLettering.isBehind = true
             return true
         }
-        var postponed = pending
-        postponed.wait = wait
+        var postponedRequest = pending
+        postponedRequest.wait = wait
         if queue.deadLetters == nil, node.areLimitsFinal {
             // Dropping has used up this tick's budget, and continues in the next tick.
-            node.submit(postponed)
+            node.submit(postponedRequest)
         } else {
-            queue.postpone(postponed)
+            queue.postpone(postponedRequest)
             retryDeadLetteringLater()
         }
         return false
@@ -82,6 +81,7 @@ extension ClassicQueue {
         return .consuming(Consumer(consume, channel: channel, queue: queue, prefetch: prefetch), queue)
     }
 
+    /// Carries out a `basic.get`. Returns nil if the first message is not available yet; the request is then retried.
     private func get(_ request: NodeRequest, from origin: Origin) throws(ProtocolException) -> NodeAnswer? {
         touch()
         if let entry = popFirst() {

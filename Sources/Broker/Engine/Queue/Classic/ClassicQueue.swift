@@ -100,9 +100,9 @@ final class ClassicQueue {
     /// Marks the most recently enqueued message as redelivered.
     func markLast() {
         _ = update(lastSequence) { entry in
-            var marked = entry
-            marked.flags |= QueueEntry.redelivered
-            return marked
+            var markedEntry = entry
+            markedEntry.flags |= QueueEntry.redelivered
+            return markedEntry
         }
         deliveredUpTo = lastArrival
     }
@@ -186,17 +186,17 @@ final class ClassicQueue {
             && limits.isOver(count: readyCount - openCommits.count, bytes: readyBytes - openCommits.bytes)
     }
 
-    /// Whether any messages are waiting to be dead-lettered: rejected ones, or those up to the arrival `last` that have
+    /// Whether any messages are waiting to be dead-lettered: rejected ones, or ready ones up to `arrival` that have
     /// expired or exceed the length limit.
-    func isDeadLettering(through last: UInt64) -> Bool {
+    func isDeadLettering(through arrival: UInt64) -> Bool {
         guard queue.deadLetters != nil else { return false }
         guard rejected.isEmpty else { return true }
-        return mustDropHead(through: last)
+        return mustDropHead(through: arrival)
     }
 
-    /// Whether the first message has expired or exceeds the length limit, and its arrival is at most `last`.
-    func mustDropHead(through last: UInt64) -> Bool {
-        guard let head = firstEntry, head.arrival <= last else { return false }
+    /// Whether the first message has expired or exceeds the length limit, and arrived no later than `arrival`.
+    func mustDropHead(through arrival: UInt64) -> Bool {
+        guard let head = firstEntry, head.arrival <= arrival else { return false }
         return isOverLength || head.expiry < node.now.nanoseconds
     }
 
@@ -204,21 +204,23 @@ final class ClassicQueue {
     /// expired or exceed the length limit; 0 if there are none.
     var lastArrivalToDeadLetter: UInt64 {
         guard queue.deadLetters != nil else { return 0 }
-        var last: UInt64 = 0
-        var count = readyCount - openCommits.count
-        var bytes = readyBytes - openCommits.bytes
-        func isDead(_ entry: QueueEntry) -> Bool {
-            let isSurplus = !limits.rejectsPublishes && limits.isOver(count: count, bytes: bytes)
+        var highestArrival: UInt64 = 0
+        var remainingCount = readyCount - openCommits.count
+        var remainingBytes = readyBytes - openCommits.bytes
+        /// Counts a message as removed if it must be dead-lettered. Returns false if it stays in the queue.
+        func countIfDead(_ entry: QueueEntry) -> Bool {
+            let isSurplus = !limits.rejectsPublishes && limits.isOver(count: remainingCount, bytes: remainingBytes)
             guard isSurplus || entry.expiry < node.now.nanoseconds else { return false }
-            last = max(last, entry.arrival)
-            count -= 1
-            bytes -= Int(entry.bodyBytes)
+            highestArrival = max(highestArrival, entry.arrival)
+            remainingCount -= 1
+            remainingBytes -= Int(entry.bodyBytes)
             return true
         }
-        guard sorted.visit(limit: .max, { isDead($0) }) else { return last }
+        let areAllSortedDead = sorted.visit(limit: .max) { countIfDead($0) }
+        guard areAllSortedDead else { return highestArrival }
         var place = 0
-        while place < ready.count, isDead(ready[place]) { place += 1 }
-        return last
+        while place < ready.count, countIfDead(ready[place]) { place += 1 }
+        return highestArrival
     }
 
     /// If the queue exceeds its length limit, asks the node to drop the oldest messages after this tick's deliveries.
@@ -241,7 +243,7 @@ final class ClassicQueue {
         }
         // Update the timer, because the new head may expire earlier than the dropped messages.
         if hasExpiring { watchHead() }
-        guard !isOverLength || budget > 0 else { return false }
+        if isOverLength, budget <= 0 { return false }
         isNotedOverLength = false
         isOverLengthByRequeue = false
         return true
@@ -311,9 +313,10 @@ final class ClassicQueue {
     /// takes over.
     func removed(_ consumer: Consumer) {
         touch()
-        guard rotation.removed(consumer), let next = queue.subscribed.min(by: { $0.priority > $1.priority })
-        else { return }
-        resume(next)
+        let wasSingleActive = rotation.removed(consumer)
+        guard wasSingleActive else { return }
+        // Among consumers with the same priority, `min` returns the first one, which is the oldest.
+        if let successor = queue.subscribed.min(by: { $0.priority > $1.priority }) { resume(successor) }
     }
 
     /// Asks the node to call `deliver` in the next tick, if there are messages and consumers.
@@ -338,11 +341,13 @@ final class ClassicQueue {
         if isOverLengthByRequeue { _ = dropHead(budget: &budget) }
         if hasExpiring, !dropExpired() { return budget }
         while budget > 0, readyCount > 0, let consumer = rotation.next() {
-            let delivered = deliverRun(to: consumer, limit: rotation.activeCount == 1 ? budget : 1)
+            // Several consumers take turns with one message each. A sole consumer gets as many as it can take.
+            let turnLength = rotation.activeCount == 1 ? budget : 1
+            let deliveredCount = deliverRun(to: consumer, limit: turnLength)
             // Expired messages used up the tick's budget, or the first message is being read back. Deliveries resume
             // later.
-            if delivered == 0 { break }
-            budget -= delivered
+            if deliveredCount == 0 { break }
+            budget -= deliveredCount
             rotation.advance()
         }
         return budget
@@ -353,7 +358,8 @@ final class ClassicQueue {
     func deliverWaiting(budget: inout Int) {
         guard isScheduled else { return }
         let share = min(budget, Limits.deliveriesPerTurn)
-        budget -= share - deliver(budget: share)
+        let unusedShare = deliver(budget: share)
+        budget -= share - unusedShare
         // Set `arrivalForConsumer` here, because `append` skips that step while the queue is scheduled.
         if readyCount == 0, rotation.activeCount > 0 { arrivalForConsumer = node.now }
     }
@@ -362,21 +368,21 @@ final class ClassicQueue {
         // Each use of an unowned reference costs two atomic operations: read them once.
         let channel: Channel = consumer.channel
         let queue: Queue = queue
-        var delivered = 0
-        while delivered < limit, consumer.hasCredit(on: channel), channel.canTakeDelivery, let entry = popFirst() {
+        var deliveredCount = 0
+        while deliveredCount < limit, consumer.hasCredit(on: channel), channel.canTakeDelivery, let entry = popFirst() {
             channel.deliver(entry, from: queue, to: consumer)
-            delivered += 1
+            deliveredCount += 1
         }
-        if delivered > 0 {
+        if deliveredCount > 0 {
             consumer.wasServed = true
             consumer.lastTag = channel.lastDeliveryTag
         }
         if consumer.isAutomaticAck {
-            queue.counters.deliverNoAck &+= UInt64(delivered)
+            queue.counters.deliverNoAck &+= UInt64(deliveredCount)
         } else {
-            queue.counters.deliver &+= UInt64(delivered)
+            queue.counters.deliver &+= UInt64(deliveredCount)
         }
-        return delivered
+        return deliveredCount
     }
 }
 

@@ -27,13 +27,14 @@ struct EntryRing<Entry: BitwiseCopyable>: ~Copyable {
 
     /// Memory held, in bytes.
     var residentBytes: Int {
-        (blocks.count - firstBlock + (spare == nil ? 0 : 1)) * Self.blockEntries * MemoryLayout<Entry>.stride
+        let allocatedBlocks = blocks.count - firstBlock + (spare == nil ? 0 : 1)
+        return allocatedBlocks * Self.blockEntries * MemoryLayout<Entry>.stride
     }
 
     @inline(__always)
     mutating func append(_ entry: Entry) {
         let slot = head &+ count
-        let block = firstBlock &+ slot >> Self.shift
+        let block = firstBlock &+ (slot >> Self.shift)
         if block == blocks.count { addBlock() }
         blocks[block][slot & (Self.blockEntries - 1)] = entry
         count &+= 1

@@ -10,7 +10,8 @@ extension Node {
             guard !queue.isDeleted, let classic = queue.stored else { continue }
             // Dead letters may have arrived after this tick's deliveries, and a consumer may be waiting for them.
             classic.deliverWaiting(budget: &budget)
-            if !classic.dropHead(budget: &budget) { work.add(overLength: queue) }
+            let isFinished = classic.dropHead(budget: &budget)
+            if !isFinished { work.add(overLength: queue) }
         }
     }
 }

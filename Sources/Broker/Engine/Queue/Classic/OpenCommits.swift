@@ -24,14 +24,14 @@ struct OpenCommits {
 
     /// Counts a message; returns whether it is the commit's first one in this queue.
     mutating func add(_ arrival: UInt64, bodyBytes: Int, of commit: UInt64) -> Bool {
-        let known = parts.firstIndex { $0.commit == commit }
-        if known == nil { parts.append(Part(commit: commit, first: arrival)) }
-        let place = known ?? parts.count - 1
+        let existingPlace = parts.firstIndex { $0.commit == commit }
+        if existingPlace == nil { parts.append(Part(commit: commit, first: arrival)) }
+        let place = existingPlace ?? parts.count - 1
         parts[place].count += 1
         parts[place].bytes += bodyBytes
         count += 1
         bytes += bodyBytes
-        return known == nil
+        return existingPlace == nil
     }
 
     /// Stops counting the messages of a commit that has completed.

@@ -39,7 +39,7 @@ struct SortedEntries: ~Copyable {
     /// Puts an entry into its place.
     mutating func insert(_ entry: QueueEntry) {
         count += 1
-        guard firstBlock < blocks.count, let last = blocks.last, entry.sequence < last.lastSequence else {
+        guard firstBlock < blocks.count, let lastBlock = blocks.last, entry.sequence < lastBlock.lastSequence else {
             return append(entry)
         }
         insert(entry, into: block(for: entry.sequence))
@@ -49,9 +49,9 @@ struct SortedEntries: ~Copyable {
         if firstBlock == blocks.count || blocks[blocks.count - 1].end == Self.capacity {
             blocks.append(Block(entries: .allocate(capacity: Self.capacity)))
         }
-        let last = blocks.count - 1
-        blocks[last].entries[blocks[last].end] = entry
-        blocks[last].end += 1
+        let lastIndex = blocks.count - 1
+        blocks[lastIndex].entries[blocks[lastIndex].end] = entry
+        blocks[lastIndex].end += 1
     }
 
     /// The first block that ends at or after this sequence. The caller makes sure that there is one.
@@ -67,7 +67,8 @@ struct SortedEntries: ~Copyable {
 
     private mutating func insert(_ entry: QueueEntry, into index: Int) {
         var index = index
-        if blocks[index].start == 0, blocks[index].end == Self.capacity {
+        let isFull = blocks[index].start == 0 && blocks[index].end == Self.capacity
+        if isFull {
             split(index)
             if blocks[index].lastSequence < entry.sequence { index += 1 }
         }
@@ -89,11 +90,11 @@ struct SortedEntries: ~Copyable {
 
     private mutating func split(_ index: Int) {
         let half = Self.capacity / 2
-        var upper = Block(entries: .allocate(capacity: Self.capacity))
-        upper.entries.initialize(from: blocks[index].entries + half, count: Self.capacity - half)
-        upper.end = Self.capacity - half
+        var upperBlock = Block(entries: .allocate(capacity: Self.capacity))
+        upperBlock.entries.initialize(from: blocks[index].entries + half, count: Self.capacity - half)
+        upperBlock.end = Self.capacity - half
         blocks[index].end = half
-        blocks.insert(upper, at: index + 1)
+        blocks.insert(upperBlock, at: index + 1)
     }
 
     func entry(_ sequence: UInt64) -> QueueEntry? {
@@ -103,23 +104,18 @@ struct SortedEntries: ~Copyable {
     /// Replaces the entry that has this sequence with the result of `change`, which must keep the sequence. Returns
     /// false if there is no such entry or `change` returns nil.
     func update(_ sequence: UInt64, _ change: (QueueEntry) -> QueueEntry?) -> Bool {
-        guard let place = place(of: sequence), let changed = change(blocks[place.block].entries[place.slot]) else {
+        guard let place = place(of: sequence), let changedEntry = change(blocks[place.block].entries[place.slot]) else {
             return false
         }
-        blocks[place.block].entries[place.slot] = changed
+        blocks[place.block].entries[place.slot] = changedEntry
         return true
     }
 
     private func place(of sequence: UInt64) -> (block: Int, slot: Int)? {
-        guard count > 0, let last = blocks.last, sequence <= last.lastSequence else { return nil }
-        var low = firstBlock
-        var high = blocks.count - 1
-        while low < high {
-            let middle = (low + high) / 2
-            if blocks[middle].lastSequence < sequence { low = middle + 1 } else { high = middle }
-        }
-        for slot in blocks[low].start..<blocks[low].end where blocks[low].entries[slot].sequence == sequence {
-            return (low, slot)
+        guard count > 0, let lastBlock = blocks.last, sequence <= lastBlock.lastSequence else { return nil }
+        let index = block(for: sequence)
+        for slot in blocks[index].start..<blocks[index].end where blocks[index].entries[slot].sequence == sequence {
+            return (index, slot)
         }
         return nil
     }
@@ -132,9 +128,11 @@ struct SortedEntries: ~Copyable {
         count -= 1
         let entries = blocks[place.block].entries
         let end = blocks[place.block].end
+        // Close the gap by moving the later entries forward.
         (entries + place.slot).update(from: entries + place.slot + 1, count: end - place.slot - 1)
         blocks[place.block].end = end - 1
-        if blocks[place.block].start == end - 1 {
+        let isBlockEmpty = blocks[place.block].start == blocks[place.block].end
+        if isBlockEmpty {
             entries.deallocate()
             blocks.remove(at: place.block)
         }
@@ -164,11 +162,11 @@ struct SortedEntries: ~Copyable {
     /// Replaces the entries after `sequence` with the results of `change`, in order. Stops and returns false as soon as
     /// `change` returns nil.
     func replace(after sequence: UInt64, _ change: (QueueEntry) -> QueueEntry?) -> Bool {
-        guard count > 0, let last = blocks.last, sequence < last.lastSequence else { return true }
+        guard count > 0, let lastBlock = blocks.last, sequence < lastBlock.lastSequence else { return true }
         for block in blocks[self.block(for: sequence)...] {
             for slot in block.start..<block.end where block.entries[slot].sequence > sequence {
-                guard let changed = change(block.entries[slot]) else { return false }
-                block.entries[slot] = changed
+                guard let changedEntry = change(block.entries[slot]) else { return false }
+                block.entries[slot] = changedEntry
             }
         }
         return true
@@ -180,8 +178,8 @@ struct SortedEntries: ~Copyable {
         for block in blocks[firstBlock...] {
             for slot in block.start..<block.end {
                 let sequence = block.entries[slot].sequence
-                if let last = runs.last, last.upperBound + 1 == sequence {
-                    runs[runs.count - 1] = last.lowerBound...sequence
+                if let lastRun = runs.last, lastRun.upperBound + 1 == sequence {
+                    runs[runs.count - 1] = lastRun.lowerBound...sequence
                 } else {
                     runs.append(sequence...sequence)
                 }

@@ -129,14 +129,14 @@ struct DeathHeader {
         var deaths: [FieldTable]
         switch headers[list] {
         case .array(let values)?:
-            var others = grouped(values)
+            var otherDeaths = grouped(values)
             var death = death
-            if let known = others.firstIndex(where: { isSame($0, death) }) {
-                death = others.remove(at: known)
+            if let place = otherDeaths.firstIndex(where: { isSame($0, death) }) {
+                death = otherDeaths.remove(at: place)
                 death["count"] = .int64((death["count"]?.integer ?? 1) &+ 1)
             }
             death.sort()
-            deaths = [death] + others
+            deaths = [death] + otherDeaths
         case nil:
             headers["x-first-death-reason"] = death["reason"]
             headers["x-first-death-queue"] = death["queue"]
@@ -165,15 +165,15 @@ struct DeathHeader {
         var tables: [FieldTable] = []
         for case .table(let table) in values { tables.append(table) }
         guard tables.count > 1 else { return tables }
-        var places: [Name: Int] = [:]
+        var groupIndices: [Name: Int] = [:]
         var counts: [Int64] = []
         var groups: [FieldTable] = []
         for table in tables {
             let name = Name(queue: table["queue"], reason: table["reason"])
-            if let place = places[name] {
+            if let place = groupIndices[name] {
                 counts[place] += 1
             } else {
-                places[name] = groups.count
+                groupIndices[name] = groups.count
                 groups.append(table)
                 counts.append(1)
             }

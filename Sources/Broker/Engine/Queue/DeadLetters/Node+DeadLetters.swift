@@ -67,26 +67,28 @@ extension Node {
 
     /// Retries the work that waited for the disk or other nodes to catch up.
     func goOnDeadLettering() {
-        let waiting = deadLetters.waiting
+        let waitingWork = deadLetters.waiting
         deadLetters.waiting = []
-        for work in waiting { later(.control { $0.runDeadLetterWork(work) }) }
+        for work in waitingWork { later(.control { $0.runDeadLetterWork(work) }) }
     }
 
     /// Removes a message from its queue, and dead-letters it if the queue has a dead-letter exchange. In that case the
     /// message must be in memory; see `ClassicQueue.isWhole`.
     func deadLetter(_ entry: QueueEntry, of queue: Queue, _ reason: DeathReason) {
-        var awaited: Publish?
+        var awaitedLetter: Publish?
         if let target = queue.deadLetters, !entry.isCold {
             // Move the body's chunks instead of copying them only if nothing else can need them. Another open commit
             // may have settled the message in other queues, and a crash could undo that.
-            let hasOtherCommits = store.openCommits > (store.currentCommit == nil ? 0 : 1)
-            let mayMove = store.memory.references(to: entry.record) == 1 && !hasOtherCommits
-            awaited = publishDeadLetter(
-                entry.record, of: queue, to: target, reason, movingChunks: mayMove, isAwaited: queue.mirrorLeader != nil
+            let ownCommitCount = store.currentCommit == nil ? 0 : 1
+            let hasOtherCommits = store.openCommits > ownCommitCount
+            let mayMoveChunks = store.memory.references(to: entry.record) == 1 && !hasOtherCommits
+            awaitedLetter = publishDeadLetter(
+                entry.record, of: queue, to: target, reason, movingChunks: mayMoveChunks,
+                isAwaited: queue.mirrorLeader != nil
             )
         }
         drop(entry, of: queue)
-        if let awaited { queue.mirrorLeader?.deadLettered(entry, as: awaited) }
+        if let awaitedLetter { queue.mirrorLeader?.deadLettered(entry, as: awaitedLetter) }
     }
 
     /// Handles a message that a client rejected without requeueing.
@@ -112,7 +114,8 @@ extension Node {
     /// Dead-letters a message that a full queue refused. The caller keeps its reference to the record.
     func deadLetterRefused(_ record: RecordPosition, by queue: Queue) {
         guard let target = queue.deadLetters else { return }
-        if mayDeadLetter || mustDeadLetter, deadLetters.depth < Limits.deadLetterDepth {
+        let isAllowedNow = mayDeadLetter || mustDeadLetter
+        if isAllowedNow, deadLetters.depth < Limits.deadLetterDepth {
             _ = publishDeadLetter(record, of: queue, to: target, .maxLength, movingChunks: false, isAwaited: false)
             return
         }
@@ -138,21 +141,22 @@ extension Node {
         return isDeadLetter && isWithinOverdraft && !store.isBehind
     }
 
+    /// Dead-letters the refused messages that are waiting, as far as possible. Returns whether none is left.
     private func deadLetterRefused() -> Bool {
         // Refused messages that are still waiting when the node stops are lost, so shutdown gets an extra budget. That
         // budget is limited, because queues may keep refusing each other's messages.
         var shutdownBudget = isShuttingDown ? Limits.refusedDeadLetters : 0
-        while mayDeadLetter || shutdownBudget > 0, let next = deadLetters.refused.first {
+        while mayDeadLetter || shutdownBudget > 0, let message = deadLetters.refused.first {
             shutdownBudget -= 1
             // If another queue has the message too, its chunks may have left memory meanwhile.
-            let isInMemory = store.bodies.hasChunks(of: next.record, ready: isShuttingDown ? nil : { _ in })
+            let isInMemory = store.bodies.hasChunks(of: message.record, ready: isShuttingDown ? nil : { _ in })
             guard isInMemory || isShuttingDown else { return false }
             deadLetters.refused.removeFirst()
-            if isInMemory, let target = next.queue.deadLetters {
+            if isInMemory, let target = message.queue.deadLetters {
                 _ = publishDeadLetter(
-                    next.record, of: next.queue, to: target, .maxLength, movingChunks: false, isAwaited: false)
+                    message.record, of: message.queue, to: target, .maxLength, movingChunks: false, isAwaited: false)
             }
-            store.release(next.record)
+            store.release(message.record)
         }
         deadLetters.isServingRefused = !deadLetters.refused.isEmpty
         return !deadLetters.isServingRefused
@@ -192,6 +196,7 @@ extension Node {
         case published(Publish)
         /// The message is discarded: no queue is bound for it, or it cannot be turned into a dead letter.
         case gone
+        /// The message stays in the quorum queue, and is offered again later.
         case kept
     }
 
@@ -207,6 +212,7 @@ extension Node {
     ) -> Dropped {
         guard let shape = MessageRecord.shape(journaled: message), !shape.isChunked, let base = message.baseAddress
         else { return .gone }
+        // The offsets in `shape` assume a record in memory, which has extra fields in front of the journaled bytes.
         let start = base - MessageRecord.memoryBytes
         let hasExchange = queue.virtualHost.exchanges[String(decoding: target.exchange, as: UTF8.self)] != nil
         if !hasExchange, keeps([]) { return .kept }
@@ -247,29 +253,31 @@ extension Node {
         // A chunked body is not copied here. It still counts against the budget, because a tick's dead letters go to
         // another node as one transaction.
         deadLetters.bytes -= shape.bodyBytes + shape.headerBytes
-        let old = UnsafeRawBufferPointer(start: record + shape.keyOffset, count: shape.keyBytes)
+        let oldKey = UnsafeRawBufferPointer(start: record + shape.keyOffset, count: shape.keyBytes)
         let oldHeader = UnsafeRawBufferPointer(start: record + shape.headerOffset, count: shape.headerBytes)
         // A virtual host that is being deleted dead-letters nothing.
         guard topology.virtualHosts[queue.virtualHost.name] === queue.virtualHost,
-            let published = PublishMethod(key: old),
-            let scan = try? ContentHeaderScan(payload: oldHeader), let key = target.key(for: published.routingKey),
-            let plain = route(key, in: queue.virtualHost)
+            let originalPublish = PublishMethod(key: oldKey),
+            let scan = try? ContentHeaderScan(payload: oldHeader),
+            let key = target.key(for: originalPublish.routingKey),
+            let routeWithoutCopies = route(key, in: queue.virtualHost)
         else { return nil }
         let header = DeathHeader(
-            oldHeader, key: published, queue: queue.name, reason: reason,
+            oldHeader, key: originalPublish, queue: queue.name, reason: reason,
             seconds: (now.nanoseconds &+ configuration.clockOffset) / 1_000_000_000,
             keepsCopies: target.routingKey == nil)
         guard let header else {
             statistics.messages.dropUnroutable &+= 1
             return nil
         }
-        let route = plain.including(header.copies, header: header.bytes)
+        let route = routeWithoutCopies.including(header.copies, header: header.bytes)
         var queues = header.bytes.withUnsafeBytes { route.queues(for: $0) }
         if reason != .rejected { queues.removeAll { header.isCycle($0.name) } }
         // Count the queue entries against the budget too, because a dead letter may go to very many queues.
         deadLetters.bytes -= queues.count * MemoryLayout<QueueEntry>.stride
+        let persistentDeliveryMode: UInt8 = 2
         return RewrittenMessage(
             key: key + header.blindCopies.shortStrings, header: header, route: route, queues: queues,
-            isPersistent: scan.deliveryMode == 2)
+            isPersistent: scan.deliveryMode == persistentDeliveryMode)
     }
 }

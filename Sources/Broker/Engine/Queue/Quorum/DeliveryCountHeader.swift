@@ -10,12 +10,14 @@ extension MessageStore {
     )? {
         guard let shape = MessageRecord.shape(journaled: message), !shape.isChunked, let base = message.baseAddress
         else { return nil }
+        // The offsets in `shape` assume a record in memory, which has extra fields in front of the journaled bytes.
         let start = base - MessageRecord.memoryBytes
         let key = UnsafeRawBufferPointer(start: start + shape.keyOffset, count: shape.keyBytes)
         let header = UnsafeRawBufferPointer(start: start + shape.headerOffset, count: shape.headerBytes)
-        let counted = count.flatMap { DeliveryCountHeader(header, $0) }
-        guard count == nil || counted != nil else { return nil }
-        let headerBytes = counted?.byteCount ?? header.count
+        let countedHeader = count.flatMap { DeliveryCountHeader(header, $0) }
+        let isHeaderMalformed = count != nil && countedHeader == nil
+        if isHeaderMalformed { return nil }
+        let headerBytes = countedHeader?.byteCount ?? header.count
         let isChunked = shape.bodyBytes > Limits.chunkBytes
         let record = memory.allocate(
             MessageRecord.byteCount(
@@ -23,7 +25,13 @@ extension MessageStore {
         let target = memory.bytes(of: record)
         _ = MessageRecord.begin(
             target, key: key, headerBytes: headerBytes, bodyBytes: shape.bodyBytes, isChunked: isChunked
-        ) { counted?.write(to: $0) ?? $0.copyMemory(from: start + shape.headerOffset, byteCount: headerBytes) }
+        ) { headerTarget in
+            if let countedHeader {
+                countedHeader.write(to: headerTarget)
+            } else {
+                headerTarget.copyMemory(from: start + shape.headerOffset, byteCount: headerBytes)
+            }
+        }
         storeBody(UnsafeRawBufferPointer(start: start + shape.bodyOffset, count: shape.bodyBytes), in: record)
         return (record, shape.bodyBytes)
     }
@@ -38,6 +46,9 @@ struct DeliveryCountHeader {
     private static let pairBytes = 1 + 16 + 1 + 8
     /// The offset of the property flags in a content header. They follow the class, the weight and the body size.
     private static let flagsOffset = 12
+    private static let flagsBytes = 2
+    /// The size of the length field in front of the headers table.
+    private static let tableLengthBytes = 4
 
     private let header: UnsafeRawBufferPointer
     private let count: UInt32
@@ -46,7 +57,7 @@ struct DeliveryCountHeader {
     private let place: Int
     private let pairs: UnsafeRawBufferPointer?
     /// The range in `pairs` of an `x-delivery-count` that the message already had. It is replaced.
-    private let old: Range<Int>?
+    private let oldCountRange: Range<Int>?
 
     /// Nil if the bytes are not a content header.
     init?(_ header: UnsafeRawBufferPointer, _ count: UInt32) {
@@ -60,12 +71,13 @@ struct DeliveryCountHeader {
             if flags.contains(.contentEncoding) { _ = try reader.readShortBytes() }
             place = header.count - reader.remaining
             pairs = flags.contains(.headers) ? try reader.readLongBytes() : nil
-            old = try pairs.flatMap(Self.place(in:))
+            oldCountRange = try pairs.flatMap(Self.place(in:))
         } catch {
             return nil
         }
     }
 
+    /// The range of the `x-delivery-count` entry in the contents of a headers table; nil if there is none.
     private static func place(in pairs: UnsafeRawBufferPointer) throws(WireError) -> Range<Int>? {
         var reader = WireReader(pairs)
         while reader.remaining > 0 {
@@ -78,8 +90,8 @@ struct DeliveryCountHeader {
     }
 
     var byteCount: Int {
-        let addedLengthBytes = pairs == nil ? 4 : 0
-        let removedBytes = old?.count ?? 0
+        let addedLengthBytes = pairs == nil ? Self.tableLengthBytes : 0
+        let removedBytes = oldCountRange?.count ?? 0
         return header.count + addedLengthBytes - removedBytes + Self.pairBytes
     }
 
@@ -91,24 +103,26 @@ struct DeliveryCountHeader {
         var flags = ByteReader(header, at: Self.flagsOffset)
         copy(0..<Self.flagsOffset)
         writer.write((flags.uint16(.big) ?? 0) | PropertyFlags.headers.rawValue, .big)
-        copy(Self.flagsOffset + 2..<place)
-        let kept = (pairs?.count ?? 0) - (old?.count ?? 0)
-        writer.write(UInt32(kept + Self.pairBytes), .big)
-        var next = place
+        copy((Self.flagsOffset + Self.flagsBytes)..<place)
+        // Write the headers table: its new length, then the existing entries without any old count.
+        let keptPairBytes = (pairs?.count ?? 0) - (oldCountRange?.count ?? 0)
+        writer.write(UInt32(keptPairBytes + Self.pairBytes), .big)
+        var offset = place
         if let pairs {
-            next += 4
-            if let old {
-                copy(next..<next + old.lowerBound)
-                copy(next + old.upperBound..<next + pairs.count)
+            offset += Self.tableLengthBytes
+            if let oldCountRange {
+                copy(offset..<offset + oldCountRange.lowerBound)
+                copy(offset + oldCountRange.upperBound..<offset + pairs.count)
             } else {
-                copy(next..<next + pairs.count)
+                copy(offset..<offset + pairs.count)
             }
-            next += pairs.count
+            offset += pairs.count
         }
+        // Append the count to the table. The type tag "l" stands for a signed 64-bit integer.
         writer.write(UInt8(Self.name.count))
         Self.name.withUnsafeBytes { writer.write($0) }
         writer.write(UInt8(ascii: "l"))
         writer.write(Int64(count), .big)
-        copy(next..<header.count)
+        copy(offset..<header.count)
     }
 }

@@ -22,25 +22,26 @@ struct LeaderBalance {
         var counts = Dictionary(uniqueKeysWithValues: nodes.map { ($0, 0) })
         for queue in queues { counts[queue.leader, default: 0] += 1 }
         let queues = queues.sorted { $0.id < $1.id }
-        var moves: [Move] = []
         // The loop ends, because each move reduces the sum of the squares of the counts.
         while let move = next(queues, leaders, counts) {
             if let from = leaders.updateValue(move.to, forKey: move.id) { counts[from, default: 0] -= 1 }
             counts[move.to, default: 0] += 1
-            moves.append(move)
         }
         // A leader that moved several times gets one move, to the last node.
         return queues.compactMap { queue in
-            leaders[queue.id].flatMap { $0 == queue.leader ? nil : Move(id: queue.id, to: $0) }
+            guard let finalLeader = leaders[queue.id], finalLeader != queue.leader else { return nil }
+            return Move(id: queue.id, to: finalLeader)
         }
     }
 
+    /// The next move from a busier node to one that leads at least two queues fewer; nil if none is possible.
     private static func next(_ queues: [Queue], _ leaders: [UInt64: UInt32], _ counts: [UInt32: Int]) -> Move? {
         func count(_ node: UInt32) -> Int { counts[node] ?? 0 }
-        let byMost = counts.keys.sorted { (count($1), $0) < (count($0), $1) }
-        let byFewest = counts.keys.sorted { (count($0), $0) < (count($1), $1) }
-        for from in byMost {
-            for to in byFewest where count(from) - count(to) > 1 {
+        // In both lists, nodes with the same count are in the order of their numbers.
+        let busiestFirst = counts.keys.sorted { (count($1), $0) < (count($0), $1) }
+        let idlestFirst = counts.keys.sorted { (count($0), $0) < (count($1), $1) }
+        for from in busiestFirst {
+            for to in idlestFirst where count(from) - count(to) > 1 {
                 if let queue = queues.first(where: { leaders[$0.id] == from && $0.online.contains(to) }) {
                     return Move(id: queue.id, to: to)
                 }

@@ -18,9 +18,9 @@ extension Node {
         guard storedGroups.isHeld else { return }
         // Skip the queues of a deleted vhost. They are deleted a few ticks after the vhost, and their logs may be
         // partly gone already.
-        for queue in quorum.sorted where topology.virtualHosts[queue.queue.virtualHost.name] === queue.queue.virtualHost
-        {
-            join(queue)
+        for queue in quorum.sorted {
+            let host = queue.queue.virtualHost
+            if topology.virtualHosts[host.name] === host { join(queue) }
         }
         // The remaining records belong to queues that were deleted.
         storedGroups = StoredGroups()
@@ -33,6 +33,7 @@ extension Node {
         for member in quorum.sortedMembers { incarnation = max(incarnation, member.lastIncarnation(of: number) + 1) }
     }
 
+    /// Starts this node's member of a queue from its records in the journal, if the node has or should have one.
     private func join(_ queue: QuorumQueue) {
         var stored = storedGroups.remove(QuorumMember.group(of: queue.queue.id))
         let isCluster = cluster != nil
@@ -40,20 +41,32 @@ extension Node {
             // In a cluster this node may have been a member, and may have lost votes or entries, so it must not
             // continue with what remains. A node outside a cluster has promised nothing to other nodes, so it keeps
             // what is left.
-            guard !isCluster else { return lose(queue, "what it had written down is damaged or gone") }
+            guard !isCluster else {
+                return reportDataLoss(of: queue, reason: "what it had written down is damaged or gone")
+            }
             stored.salvage(beginning: queue.settings.beginning)
         }
         let beginning = queue.settings.members.contains(number) ? queue.settings.beginning : .none
-        guard beginning != .none || !stored.isEmpty else { return }
-        guard !stored.isLost else { return lose(queue, nil) }
+        let isFoundingMember = beginning != .none
+        guard isFoundingMember || !stored.isEmpty else { return }
+        guard !stored.isLost else {
+            // The member was marked as lost before the restart, so there is no new loss to report.
+            markMemberLost(of: queue)
+            return
+        }
         do throws(GroupUnreadable) {
-            guard let member = stored.member(on: number) else { return lose(queue, nil) }
-            let joined = try add(queue, as: member, beginning: stored.isNewcomer ? .none : beginning, stored)
+            guard let memberID = stored.member(on: number) else {
+                // The member has been removed from the group.
+                markMemberLost(of: queue)
+                return
+            }
+            let member = try add(queue, as: memberID, beginning: stored.isNewcomer ? .none : beginning, stored)
             // The member on the queue's home node starts an election at once, so that clients need not wait for an
             // election timeout.
-            if beginning != .none, queue.queue.settings.home?.node ?? number == number { joined.campaignIfNew() }
+            let homeNode = queue.queue.settings.home?.node ?? number
+            if isFoundingMember, homeNode == number { member.campaignIfNew() }
         } catch {
-            guard !isCluster else { return lose(queue, error.reason) }
+            guard !isCluster else { return reportDataLoss(of: queue, reason: error.reason) }
             unreadable(queue, error.reason)
         }
     }
@@ -69,17 +82,28 @@ extension Node {
         return member
     }
 
-    /// Marks this node's member of the queue as lost, either because it was removed or because it has lost its data for
-    /// the given reason. A new member may replace it.
-    private func lose(_ queue: QuorumQueue, _ reason: String?) {
+    /// Marks this node's member of the queue as lost, because it was removed or has lost its data. A new member may
+    /// replace it. Returns false if that was not possible, in which case the store has been marked as failed.
+    @discardableResult
+    private func markMemberLost(of queue: QuorumQueue) -> Bool {
         do throws(GroupUnreadable) {
+            // A lost member still needs a Raft replica, which journals the loss and reports it to the other members.
+            // Create an empty member to get that replica, then remove the member so that the queue does not use it.
             let member = try add(queue, as: MemberID(node: number), beginning: .none, StoredGroup())
             quorum.removeMember(member.queue)
             member.replica.lose()
+            return true
         } catch {
-            return unreadable(queue, error.reason)
+            unreadable(queue, error.reason)
+            return false
         }
-        guard let reason, queue.settings.members.contains(number) else { return }
+    }
+
+    /// Marks this node's member of the queue as lost. If the node is one of the queue's initial members, also records
+    /// the loss of its data on the timeline.
+    private func reportDataLoss(of queue: QuorumQueue, reason: String) {
+        let isMarked = markMemberLost(of: queue)
+        guard isMarked, queue.settings.members.contains(number) else { return }
         cluster?.configuration.recorder?.note(
             ClusterTimeline.Event(
                 at: now.milliseconds, kind: .dataLost, node: nodeName(number), vhost: queue.queue.virtualHost.name,
@@ -95,11 +119,11 @@ extension Node {
 
     /// Starts a new, empty member of a queue here, with the identity that the leader has chosen.
     func begin(_ queue: QuorumQueue, as member: MemberID) {
-        if let earlier = replicas[QuorumMember.group(of: queue.queue.id)] { replicas.remove(earlier) }
+        if let earlierReplica = replicas[QuorumMember.group(of: queue.queue.id)] { replicas.remove(earlierReplica) }
         quorum.removeMember(queue.queue.id)
         do throws(GroupUnreadable) {
-            let begun = try add(queue, as: member, beginning: .none, StoredGroup())
-            begun.replica.journalBeginning()
+            let newMember = try add(queue, as: member, beginning: .none, StoredGroup())
+            newMember.replica.journalBeginning()
         } catch {
             unreadable(queue, error.reason)
         }
@@ -108,32 +132,36 @@ extension Node {
     /// Chooses the nodes for the members of a new queue: first the node that declares it, then nodes that are up, and
     /// among these the nodes with the fewest members.
     func quorumMembers(_ settings: QueueDefinition, in cluster: ClusterConfiguration) -> [UInt32] {
-        var counts: [UInt32: Int] = [:]
+        var memberCounts: [UInt32: Int] = [:]
         for host in topology.sortedVirtualHosts {
             // order-free: a sum
             for queue in host.queuesByName.values {
-                for member in queue.settings.members { counts[member, default: 0] += 1 }
+                for member in queue.settings.members { memberCounts[member, default: 0] += 1 }
             }
         }
+        /// Nodes with a lower rank are chosen first. The node's number breaks ties.
         func rank(_ node: UInt32) -> (Int, Int, Int, UInt32) {
-            (node == cluster.node ? 0 : 1, replicas.upNodes.contains(node) ? 0 : 1, counts[node] ?? 0, node)
+            let declaringRank = node == cluster.node ? 0 : 1
+            let upRank = replicas.upNodes.contains(node) ? 0 : 1
+            return (declaringRank, upRank, memberCounts[node] ?? 0, node)
         }
-        let ranked = (1...UInt32(cluster.names.count)).sorted { rank($0) < rank($1) }
-        return ranked.prefix(max(1, QuorumSettings.groupSize(settings.arguments))).sorted()
+        let rankedNodes = (1...UInt32(cluster.names.count)).sorted { rank($0) < rank($1) }
+        let groupSize = max(1, QuorumSettings.groupSize(settings.arguments))
+        return rankedNodes.prefix(groupSize).sorted()
     }
 }
 
 extension QuorumMember {
     /// The latest incarnation of a node in the queue's state and in its log; 0 if there is none.
     fileprivate func lastIncarnation(of origin: UInt32) -> UInt64 {
-        var last = machine.origin(origin)?.incarnation ?? 0
+        var latestIncarnation = machine.origin(origin)?.incarnation ?? 0
         let group = replica.group
         for index in group.basePosition.index..<group.lastPosition.index {
             guard let entry = group.entry(at: index + 1), entry.kind == .command,
                 let header = entry.payload.bytes.withUnsafeBytes({ QuorumBatchHeader($0) }), header.node == origin
             else { continue }
-            last = max(last, header.incarnation)
+            latestIncarnation = max(latestIncarnation, header.incarnation)
         }
-        return last
+        return latestIncarnation
     }
 }

@@ -28,8 +28,8 @@ struct OutstandingPublishes {
 
     /// Adds a channel's publish; commands come in ascending order.
     mutating func add(_ publish: UInt64, of publisher: Origin, command: UInt64) {
-        if let last = runs.last, last.publisher == publisher, last.command + last.count == command,
-            last.publish + last.count == publish
+        if let lastRun = runs.last, lastRun.publisher == publisher, lastRun.command + lastRun.count == command,
+            lastRun.publish + lastRun.count == publish
         {
             runs[runs.count - 1].count += 1
         } else {
@@ -61,9 +61,11 @@ struct OutstandingPublishes {
         guard low < runs.count, runs[low].command <= number else { return nil }
         let place = low
         let run = runs[place]
-        let before = number - run.command
-        let parts = [run.part(from: 0, count: before), run.part(from: before + 1, count: run.count - before - 1)]
-        runs.replaceSubrange(place...place, with: parts.filter { $0.count > 0 })
-        return run.part(from: before, count: 1)
+        let offset = number - run.command
+        // Split the run around the removed publish.
+        let earlierPart = run.part(from: 0, count: offset)
+        let laterPart = run.part(from: offset + 1, count: run.count - offset - 1)
+        runs.replaceSubrange(place...place, with: [earlierPart, laterPart].filter { $0.count > 0 })
+        return run.part(from: offset, count: 1)
     }
 }

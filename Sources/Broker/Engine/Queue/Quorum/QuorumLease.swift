@@ -80,13 +80,13 @@ extension QuorumMember {
     /// certain whether a consumer has subscribed meanwhile.
     func probeIfUnused() {
         guard let lifetime, lease.deadline(lifetime) <= node.now else { return }
-        var isAsked = false
+        var probeIndex: UInt64?
         if node.areLimitsFinal, !lease.isAsked {
-            var tick = QuorumBatch.ofLeader()
-            tick.tick()
-            isAsked = propose(tick.finish())
+            var probe = QuorumBatch.ofLeader()
+            probe.tick()
+            if propose(probe.finish()) { probeIndex = replica.group.lastPosition.index }
         }
-        lease.asked(upTo: isAsked ? replica.group.lastPosition.index : nil, node.now)
+        lease.asked(upTo: probeIndex, node.now)
     }
 
     /// Asks for the deletion of the queue if it is still unused once the entry from `probeIfUnused` has been applied.

@@ -21,6 +21,23 @@ struct DeadLettering {
     fileprivate var takenBy: [UInt64: Set<UInt64>] = [:]
 }
 
+/// A series of dead letters that are offered to their target queues together, and the answers so far.
+private final class DeadLetterOffer {
+    /// The numbers of the dead letters that have been offered.
+    private(set) var numbers: Range<UInt64>
+    /// The number of the first dead letter that must stay in the quorum queue; `.max` if there is none.
+    private(set) var firstRefused = UInt64.max
+    /// Starts at 1, so that the offer cannot end while dead letters are still being added to it.
+    var pendingAnswers = 1
+
+    init(from firstNumber: UInt64) { numbers = firstNumber..<firstNumber }
+
+    /// Extends the offer to include the next dead letter.
+    func include(_ number: UInt64) { numbers = numbers.lowerBound..<number + 1 }
+
+    func noteRefused(_ number: UInt64) { firstRefused = min(firstRefused, number) }
+}
+
 /// A message that a quorum queue drops stays in its log until it has arrived where the dead-letter exchange sends it,
 /// or was refused there. The leader hands over a few messages at a time, in commits of its node, and records its
 /// progress in the log. If the leader fails in between, the next leader hands over the rest, and may repeat messages
@@ -31,6 +48,7 @@ struct DeadLettering {
 /// dead-lettering). Only the target knows whether it has room, and a commit cannot be refused. So these dead letters
 /// are published with confirms.
 extension QuorumMember {
+    /// On the leader, records the progress so far in the log, and schedules the handover of the next dead letters.
     func handOverDeadLetters() {
         if let retryAt = deadLettering.retryAt, retryAt <= node.now.nanoseconds { deadLettering.retryAt = nil }
         guard !machine.deadLetters.isEmpty, replica.group.hasCaughtUpAsLeader else { return }
@@ -43,14 +61,15 @@ extension QuorumMember {
         node.later(
             .control { _ in
                 handOver(())
-                return true
+                return true  // The task is finished.
             })
     }
 
     /// The numbers of the dead letters that have not arrived.
     private var waitingNumbers: Range<UInt64> {
         let end = machine.deadLettersTaken + UInt64(machine.deadLetters.count) + 1
-        return min(max(machine.deadLettersTaken, deadLettering.arrived) + 1, end)..<end
+        let lastArrived = max(machine.deadLettersTaken, deadLettering.arrived)
+        return min(lastArrived + 1, end)..<end
     }
 
     /// Wraps a callback so that it does nothing once the term has changed, because each term starts the handover
@@ -63,11 +82,13 @@ extension QuorumMember {
     private func handOverSome() {
         guard let quorum = node.quorum.queue(queue), !quorum.isDeleted, !node.isShuttingDown else { return }
         guard node.mayDeadLetter else {
-            let resumeHandover = inThisTerm { (member, _: Void) in member.resumeHandover() }
-            return node.whenMayDeadLetter { _ in
-                resumeHandover(())
+            let resume = inThisTerm { (member, _: Void) in member.resumeHandover() }
+            node.whenMayDeadLetter { _ in
+                resume(())
+                // Report this callback as finished. If the handover has to wait again, it registers a new one.
                 return true
             }
+            return
         }
         guard !waitingNumbers.isEmpty else { return resumeHandover() }
         // Use the queue's current limits, because those in the state machine may be out of date.
@@ -75,6 +96,9 @@ extension QuorumMember {
     }
 
     /// Builds dead letter `number` with its new routing key and headers; see `Node.deadLetter(ofDropped:)`.
+    ///
+    /// - Parameter keeps: Receives the target queues and the size of the body, and returns whether the dead letter must
+    ///   stay in this queue for now.
     private func deadLetter(_ number: UInt64, of quorum: QuorumQueue, keeps: ([Queue], Int) -> Bool) -> Node.Dropped {
         let entry = machine.deadLetters[Int(number - machine.deadLettersTaken - 1)]
         guard let target = quorum.deadLetters, let reason = entry.dropReason else { return .gone }
@@ -87,84 +111,104 @@ extension QuorumMember {
 
     // MARK: At most once
 
+    /// Publishes the next dead letters in one transaction of this node.
     private func commit(from quorum: QuorumQueue) {
         var transaction = Transaction()
-        var last = deadLettering.arrived
+        var lastNumber = deadLettering.arrived
         for number in waitingNumbers.prefix(node.slice(Limits.sliceEntries)) {
             guard node.mayDeadLetter else { break }
             if case .published(let publish) = deadLetter(number, of: quorum, keeps: { _, _ in false }) {
                 transaction.publishes.append(publish)
             }
-            last = number
+            lastNumber = number
         }
-        guard !transaction.publishes.isEmpty else { return haveArrived(upTo: last) }
+        guard !transaction.publishes.isEmpty else { return haveArrived(upTo: lastNumber) }
         // Messages that may not have arrived are handed over again.
-        let ended = inThisTerm { [last] (member, isWhole: Bool) in
-            if isWhole { member.haveArrived(upTo: last) } else { member.resumeHandover() }
+        let commitEnded = inThisTerm { [lastNumber] (member, isWhole: Bool) in
+            if isWhole { member.haveArrived(upTo: lastNumber) } else { member.resumeHandover() }
         }
-        node.later(.endTransaction(TransactionEnd(committing: transaction, ended: ended)))
+        node.later(.endTransaction(TransactionEnd(committing: transaction, ended: commitEnded)))
     }
 
     // MARK: At least once
 
     /// Offers the next dead letters to the queues that do not have them yet, and continues when all have answered.
     private func offer(from quorum: QuorumQueue) {
-        let first = waitingNumbers.lowerBound
-        // The first dead letter that has not been offered.
-        var end = first
-        // The first dead letter that must stay in this queue.
-        var refused = UInt64.max
-        // The outstanding answers, plus one until the loop has finished.
-        var awaited = 1
-        let answered = inThisTerm { (member, _: Void) in
-            awaited -= 1
-            if awaited == 0 { member.offered(first..<end, firstRefused: refused) }
+        let offer = DeadLetterOffer(from: waitingNumbers.lowerBound)
+        let countAnswer = inThisTerm { (member, _: Void) in
+            offer.pendingAnswers -= 1
+            if offer.pendingAnswers == 0 { member.offered(offer.numbers, firstRefused: offer.firstRefused) }
         }
         for number in waitingNumbers.prefix(deadLettering.window) {
             guard node.mayDeadLetter else { break }
-            let taken = deadLettering.takenBy[number]
-            func lacks(_ queue: Queue) -> Bool { taken?.contains(queue.id) != true }
-            let letter = deadLetter(number, of: quorum) { queues, bodyBytes in
-                if queues.isEmpty { return true }
-                return queues.contains { lacks($0) && $0.isKnownFull(forBodyBytes: bodyBytes) }
+            let letter = deadLetter(number, of: quorum) { targets, bodyBytes in
+                mustKeep(number, for: targets, bodyBytes: bodyBytes)
             }
             if case .kept = letter {
-                refused = min(refused, number)
+                offer.noteRefused(number)
                 break
             }
-            end = number + 1
-            guard case .published(var publish) = letter else { continue }
-            if taken == nil {
-                node.count(publish)
-                node.deliverReplies(of: publish)
+            offer.include(number)
+            guard case .published(let publish) = letter else { continue }
+            offer.pendingAnswers += 1
+            publishToRemainingTargets(publish, number: number) { isAcceptedByAll in
+                if !isAcceptedByAll { offer.noteRefused(number) }
+                countAnswer(())
             }
-            deadLettering.takenBy[number] = taken ?? []
-            publish.queues.removeAll { !lacks($0) }
-            awaited += 1
-            let ended = inThisTerm { (member, acceptingQueues: [Queue]) in
-                member.deadLettering.takenBy[number]?.formUnion(acceptingQueues.map(\.id))
-                if acceptingQueues.count < publish.queues.count { refused = min(refused, number) }
-                answered(())
-            }
-            node.offer(publish, completed: ended)
         }
-        answered(())
+        // Remove the initial count from `pendingAnswers`. This ends the offer if all queues have answered already.
+        countAnswer(())
+    }
+
+    /// Whether a dead letter must stay in this queue, because it has no target queue, or a target that still needs it
+    /// is known to be full.
+    private func mustKeep(_ number: UInt64, for targets: [Queue], bodyBytes: Int) -> Bool {
+        if targets.isEmpty { return true }
+        return targets.contains { !isAccepted(number, by: $0) && $0.isKnownFull(forBodyBytes: bodyBytes) }
+    }
+
+    /// Whether a target queue has accepted a dead letter in an earlier offer.
+    private func isAccepted(_ number: UInt64, by target: Queue) -> Bool {
+        deadLettering.takenBy[number]?.contains(target.id) == true
+    }
+
+    /// Publishes a dead letter to the target queues that have not accepted it yet. Calls `completed` when all of them
+    /// have answered, unless the term has changed by then.
+    private func publishToRemainingTargets(
+        _ letter: Publish, number: UInt64, completed: @escaping (_ isAcceptedByAll: Bool) -> Void
+    ) {
+        var letter = letter
+        let isFirstAttempt = deadLettering.takenBy[number] == nil
+        if isFirstAttempt {
+            node.count(letter)
+            node.deliverReplies(of: letter)
+            deadLettering.takenBy[number] = []
+        }
+        letter.queues.removeAll { isAccepted(number, by: $0) }
+        let targetCount = letter.queues.count
+        let recordAnswers = inThisTerm { (member, acceptingQueues: [Queue]) in
+            member.deadLettering.takenBy[number]?.formUnion(acceptingQueues.map(\.id))
+            completed(acceptingQueues.count >= targetCount)
+        }
+        node.offer(letter, completed: recordAnswers)
     }
 
     /// Called when all target queues have answered an offer. If none refused, doubles the window. Otherwise shrinks the
     /// window and retries after a growing pause.
     private func offered(_ numbers: Range<UInt64>, firstRefused: UInt64) {
-        let arrived = numbers.prefix { $0 < firstRefused }
-        if !arrived.isEmpty { deadLettering.pause = 0 }
-        guard firstRefused < .max else {
+        let arrivedNumbers = numbers.prefix { $0 < firstRefused }
+        if !arrivedNumbers.isEmpty { deadLettering.pause = 0 }
+        let areAllAccepted = firstRefused == .max
+        if areAllAccepted {
             deadLettering.window = min(2 * deadLettering.window, node.slice(Limits.deadLettersPerTick))
             return haveArrived(upTo: numbers.upperBound - 1)
         }
-        deadLettering.window = max(arrived.count, 1)
-        deadLettering.pause = min(max(2 * deadLettering.pause, 1), Limits.keptDeadLetterMilliseconds)
+        deadLettering.window = max(arrivedNumbers.count, 1)
+        let doubledPause = max(2 * deadLettering.pause, 1)
+        deadLettering.pause = min(doubledPause, Limits.keptDeadLetterMilliseconds)
         deadLettering.retryAt = node.now.advanced(milliseconds: deadLettering.pause).nanoseconds
-        if deadLettering.pause == Limits.keptDeadLetterMilliseconds, let kept = node.queue(id: queue) {
-            node.report(.keepsDeadLetters(queue: kept.name, vhost: kept.virtualHost.name))
+        if deadLettering.pause == Limits.keptDeadLetterMilliseconds, let sourceQueue = node.queue(id: queue) {
+            node.report(.keepsDeadLetters(queue: sourceQueue.name, vhost: sourceQueue.virtualHost.name))
         }
         haveArrived(upTo: firstRefused - 1)
     }
@@ -185,14 +229,14 @@ extension QuorumMember {
     /// Records in the log the number up to which all dead letters have arrived. If the log refuses the entry now, it is
     /// proposed again later.
     private func logProgress() {
-        let arrived = deadLettering.arrived
-        guard arrived > max(deadLettering.logged, machine.deadLettersTaken) else { return }
+        let lastArrived = deadLettering.arrived
+        guard lastArrived > max(deadLettering.logged, machine.deadLettersTaken) else { return }
         #if PLANTED_FAULTS
             if node.plantedFault == .forgetArrivedDeadLetters { return }
         #endif
         var batch = QuorumBatch.ofLeader()
-        batch.deadLettersTaken(upTo: arrived)
-        if propose(batch.finish()) { deadLettering.logged = arrived }
+        batch.deadLettersTaken(upTo: lastArrived)
+        if propose(batch.finish()) { deadLettering.logged = lastArrived }
     }
 }
 
@@ -217,17 +261,18 @@ extension Node {
             queues: letter.queues, dependsOnHeaders: false, version: topology.version, kind: .keptDeadLetter)
         // A publish gets one answer for all its queues. Local queues accept or refuse the message together, so they
         // share one publish. Every other queue gets a publish of its own.
-        let local = letter.queues.filter(\.isLocal)
-        let groups = (local.isEmpty ? [] : [local]) + letter.queues.filter { !$0.isLocal }.map { [$0] }
+        let localQueues = letter.queues.filter(\.isLocal)
+        var groups = localQueues.isEmpty ? [] : [localQueues]
+        for queue in letter.queues where !queue.isLocal { groups.append([queue]) }
         var acceptingQueues: [Queue] = []
-        var awaited = groups.count
+        var pendingAnswers = groups.count
         for queues in groups {
             if let record = letter.message.record { store.memory.retain(record) }
             let outcome = place(Publish(message: letter.message, route: route, queues: queues), from: .control)
             awaitConfirm(from: queues, outcome) { failure in
                 if failure == nil { acceptingQueues += queues }
-                awaited -= 1
-                if awaited == 0 { completed(acceptingQueues) }
+                pendingAnswers -= 1
+                if pendingAnswers == 0 { completed(acceptingQueues) }
             }
         }
         if let record = letter.message.record { store.release(record) }

@@ -37,9 +37,9 @@ extension QuorumMember {
         let membership = replica.group.membership
         // If the node has two members, a new one is still replacing one that has lost its data, so wait for that to
         // finish.
-        guard !(membership.voters + membership.learners).contains(where: { $0.node == node && $0 != member }) else {
-            throw .isBusy
-        }
+        let allMembers = membership.voters + membership.learners
+        let hasSecondMember = allMembers.contains { $0.node == node && $0 != member }
+        if hasSecondMember { throw .isBusy }
         try change(.remove(member))
     }
 

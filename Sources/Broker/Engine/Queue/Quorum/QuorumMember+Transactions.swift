@@ -5,13 +5,11 @@ internal import WarrenRaft
 /// such transaction.
 extension QuorumMember {
     func askAboutTransactions() {
-        guard replica.group.hasCaughtUpAsLeader, askAgainAt.map({ $0 <= node.now.nanoseconds }) ?? true else { return }
+        guard replica.group.hasCaughtUpAsLeader else { return }
+        if let askAgainAt, askAgainAt > node.now.nanoseconds { return }
         askAgainAt = nil
         for origin in machine.origins where !origin.prepared.isEmpty {
-            let isHere = origin.node == node.number
-            guard isHere || node.replicas.upNodes.contains(origin.node),
-                let incarnation = isHere ? node.incarnation : node.replicas.incarnation(of: origin.node)
-            else { continue }
+            guard let incarnation = currentIncarnation(of: origin.node) else { continue }
             for prepared in origin.prepared where prepared.incarnation < incarnation {
                 tell(origin.node, incarnation) {
                     $0.inDoubt(PreparedName(incarnation: prepared.incarnation, number: prepared.id))
@@ -20,5 +18,11 @@ extension QuorumMember {
             }
         }
         sendReplies()
+    }
+
+    /// The incarnation of this node or of a peer; nil if the peer is down or its incarnation is unknown.
+    private func currentIncarnation(of number: UInt32) -> UInt64? {
+        if number == node.number { return node.incarnation }
+        return node.replicas.upNodes.contains(number) ? node.replicas.incarnation(of: number) : nil
     }
 }

@@ -42,9 +42,11 @@ final class QuorumMember: ReplicatedMachine {
     /// The limits that were last proposed in this term.
     private var proposedLimits: QuorumLimits?
     private var proposedLimitsTerm: UInt64 = 0
-    /// When to check again whether the queue's limits are final, in the node's nanoseconds; nil if they were.
+    /// When to check again whether the queue's limits are final, in nanoseconds on the node's clock. Nil if the last
+    /// check found that the limits are final.
     private var limitAgainAt: UInt64?
-    /// When to ask nodes again about the outcome of their transactions, in the node's nanoseconds; nil to ask at once.
+    /// When to ask nodes again about the outcome of their transactions, in nanoseconds on the node's clock. If
+    /// nil, they are asked at the next opportunity.
     var askAgainAt: UInt64?
     /// The progress in publishing this queue's dead letters.
     var deadLettering = DeadLettering()
@@ -106,14 +108,15 @@ final class QuorumMember: ReplicatedMachine {
         guard replica.isLeader else { return redirect(origin, incarnation) }
         guard let header = batch.withUnsafeBytes({ QuorumBatchHeader($0) }) else { return }
         if logged.term != replica.group.term { logged = LoggedCommands(term: replica.group.term) }
-        let next = machine.nextNumber(of: header.node, incarnation: header.incarnation)
+        let expectedNumber = machine.nextNumber(of: header.node, incarnation: header.incarnation)
         // Ignore a resent batch that is in the log but not applied yet, because its answers are still to come. A batch
         // that has been applied is logged again, because its answers may have been lost.
-        let isApplied = header.end <= next ?? 1
-        guard isApplied || !logged.contains(header) else { return }
+        let isApplied = header.end <= (expectedNumber ?? 1)
+        if !isApplied, logged.contains(header) { return }
         // Applying a restarted node's first batch would end its old consumers as if their clients had requeued their
         // messages. A restart must not count towards the delivery limit, so end these consumers first with `nodeDown`.
-        if next == nil, header.incarnation > 1 { endConsumers(on: header.node, through: header.incarnation - 1) }
+        let isNewIncarnation = expectedNumber == nil
+        if isNewIncarnation, header.incarnation > 1 { endConsumers(on: header.node, through: header.incarnation - 1) }
         // If the log refuses the batch now, the node sends it again, because it gets no answer.
         if propose(batch) { logged.add(header) }
     }
@@ -141,34 +144,36 @@ final class QuorumMember: ReplicatedMachine {
     /// Puts the queue's limits into the log if they differ from those in the log. Limits that are not final yet are
     /// proposed only ahead of a batch, and are marked as suspended.
     private func proposeLimits(beforeBatch: Bool) {
-        guard var wanted = node.quorum.queue(queue)?.limits else { return }
+        guard var wantedLimits = node.quorum.queue(queue)?.limits else { return }
         limitAgainAt = nil
         if !areLimitsFinal {
             limitAgainAt = node.now.advanced(milliseconds: Limits.heldLimitsMilliseconds).nanoseconds
             guard beforeBatch, machine.limits.metadataIndex <= metadataIndex else { return }
             // Expired and rejected messages stay in the log until it is known where they go.
-            wanted.isSuspended = true
-            wanted.deadLetters = true
+            wantedLimits.isSuspended = true
+            wantedLimits.deadLetters = true
         }
         // The machine ignores limits that come from older metadata than its current limits.
-        let isProposalOutdated = proposedLimits?.metadataIndex ?? 0 < machine.limits.metadataIndex
+        let isProposalOutdated = (proposedLimits?.metadataIndex ?? 0) < machine.limits.metadataIndex
         if proposedLimitsTerm != replica.group.term || isProposalOutdated { proposedLimits = nil }
-        let logged = proposedLimits ?? machine.limits
+        let loggedLimits = proposedLimits ?? machine.limits
         // Entries of an earlier leader that are not applied yet may have other limits.
-        let isUncertain = beforeBatch && proposedLimits == nil && !replica.group.hasCaughtUpAsLeader
-        wanted.metadataIndex = logged.metadataIndex
-        guard wanted != logged || isUncertain else { return }
-        wanted.metadataIndex = metadataIndex
+        let mayLogDiffer = beforeBatch && proposedLimits == nil && !replica.group.hasCaughtUpAsLeader
+        // Leave the metadata index out of the comparison.
+        wantedLimits.metadataIndex = loggedLimits.metadataIndex
+        guard wantedLimits != loggedLimits || mayLogDiffer else { return }
+        wantedLimits.metadataIndex = metadataIndex
         // Do not stamp this batch with the time. The queue's clock then stands still, so messages that have expired
         // since the last batch are dropped under the new limits.
         var batch = QuorumBatch.ofLeader()
-        batch.limit(wanted)
+        batch.limit(wantedLimits)
         // If the log refuses them now, they are tried again at the next event.
         guard (try? replica.propose(batch.finish())) != nil else { return }
         proposedLimitsTerm = replica.group.term
-        proposedLimits = wanted
+        proposedLimits = wantedLimits
     }
 
+    /// Stamps a batch with the current time and appends it to the log. Returns false if that is not possible now.
     private func write(_ batch: [UInt8]) -> Bool {
         var batch = batch
         guard QuorumBatch.stampTime(node.wallMilliseconds, in: &batch) else { return false }
@@ -201,8 +206,9 @@ final class QuorumMember: ReplicatedMachine {
     // MARK: Leading
 
     func prepareFlush() {
-        if node.alarms.isMemoryShort, replica.snapshots.count > 1 || replica.group.logBytes > Limits.quorumKeptBytes {
-            replica.dropCovered()
+        if node.alarms.isMemoryShort {
+            let hasMemoryToFree = replica.snapshots.count > 1 || replica.group.logBytes > Limits.quorumKeptBytes
+            if hasMemoryToFree { replica.dropCovered() }
         }
         guard replica.isLeader else {
             resumes.removeAll()
@@ -213,18 +219,7 @@ final class QuorumMember: ReplicatedMachine {
         endConsumersOfFailedNodes()
         replica.promoteLearners()
         noteWhoHasCaughtUp()
-        // The state machine has no clock, so expiring a message takes a log entry that carries the current time.
-        if let expiry = machine.nextExpiry, expiry <= node.wallMilliseconds, tickedUpTo < expiry,
-            tickRetryAt <= node.wallMilliseconds
-        {
-            tickRetryAt = node.wallMilliseconds + Limits.quorumRetryMilliseconds
-            var tick = QuorumBatch.ofLeader()
-            tick.tick()
-            if propose(tick.finish()) {
-                tickedUpTo = node.wallMilliseconds
-                tickRetryAt = 0
-            }
-        }
+        proposeTickIfHeadHasExpired()
         askAboutTransactions()
         probeIfUnused()
         processResumes()
@@ -232,32 +227,48 @@ final class QuorumMember: ReplicatedMachine {
         handOverDeadLetters()
     }
 
-    /// Ends, through the log, the consumers of nodes that are down, and those of earlier incarnations of nodes that are
-    /// up.
-    private func endConsumersOfFailedNodes() {
-        for origin in machine.origins where !origin.consumers.isEmpty {
-            var last = origin.incarnation
-            if origin.node == node.number {
-                guard last < node.incarnation else { continue }
-            } else if node.replicas.upNodes.contains(origin.node) {
-                guard let incarnation = node.replicas.incarnation(of: origin.node), last < incarnation else { continue }
-                last = incarnation - 1
-            }
-            endConsumers(on: origin.node, through: last)
+    /// The state machine has no clock, so expiring a message takes a log entry that carries the current time.
+    private func proposeTickIfHeadHasExpired() {
+        guard let expiry = machine.nextExpiry, expiry <= node.wallMilliseconds else { return }
+        let isAlreadyProposed = tickedUpTo >= expiry
+        guard !isAlreadyProposed, tickRetryAt <= node.wallMilliseconds else { return }
+        tickRetryAt = node.wallMilliseconds + Limits.quorumRetryMilliseconds
+        var batch = QuorumBatch.ofLeader()
+        batch.tick()
+        if propose(batch.finish()) {
+            tickedUpTo = node.wallMilliseconds
+            tickRetryAt = 0
         }
     }
 
-    /// Ends, through the log, the consumers of an incarnation of a node and of those before, unless that was proposed
-    /// in this term.
-    private func endConsumers(on origin: UInt32, through last: UInt64) {
+    /// Proposes to end the consumers whose node is down, or has restarted since they subscribed.
+    private func endConsumersOfFailedNodes() {
+        for origin in machine.origins where !origin.consumers.isEmpty {
+            if origin.node == node.number {
+                let hasRestarted = origin.incarnation < node.incarnation
+                if hasRestarted { endConsumers(on: origin.node, through: origin.incarnation) }
+            } else if !node.replicas.upNodes.contains(origin.node) {
+                endConsumers(on: origin.node, through: origin.incarnation)
+            } else if let currentIncarnation = node.replicas.incarnation(of: origin.node) {
+                let hasRestarted = origin.incarnation < currentIncarnation
+                if hasRestarted { endConsumers(on: origin.node, through: currentIncarnation - 1) }
+            }
+        }
+    }
+
+    /// Proposes a `nodeDown` command, which ends the consumers that a node had in `lastIncarnation` or any earlier
+    /// incarnation. Does nothing if this leader has already proposed such a command in the current term.
+    private func endConsumers(on origin: UInt32, through lastIncarnation: UInt64) {
         if endedIncarnationsTerm != replica.group.term {
+            // Proposals from an earlier term may have been lost, so forget them.
             endedIncarnationsTerm = replica.group.term
             endedIncarnations = [:]
         }
-        guard endedIncarnations[origin] ?? 0 < last else { return }
+        let isAlreadyProposed = lastIncarnation <= (endedIncarnations[origin] ?? 0)
+        if isAlreadyProposed { return }
         var batch = QuorumBatch.ofLeader()
-        batch.nodeDown(origin, incarnation: last)
-        if propose(batch.finish()) { endedIncarnations[origin] = last }
+        batch.nodeDown(origin, incarnation: lastIncarnation)
+        if propose(batch.finish()) { endedIncarnations[origin] = lastIncarnation }
     }
 
     /// A node is up again. If it goes down once more, its consumers must be ended again.
@@ -280,11 +291,11 @@ final class QuorumMember: ReplicatedMachine {
 
     private func processResumes() {
         guard !resumes.isEmpty, replica.group.hasCaughtUpAsLeader else { return }
-        let waiting = resumes
+        let requests = resumes
         resumes.removeAll()
         // Send the effects of earlier entries before the redeliveries.
         emit()
-        for resume in waiting {
+        for resume in requests {
             let redelivery = machine.redeliver(
                 node: resume.node, incarnation: resume.incarnation, consumer: resume.consumer, after: resume.after,
                 limit: Limits.quorumResumed, effects: &effects)
@@ -315,9 +326,9 @@ final class QuorumMember: ReplicatedMachine {
         deleteIfUnused()
         guard replica.isLeader else { return }
         // An earlier leader may have put other limits into the log.
-        var wanted = node.quorum.queue(queue)?.limits
-        wanted?.metadataIndex = machine.limits.metadataIndex
-        if wanted != machine.limits || !machine.deadLetters.isEmpty { replica.wake() }
+        var wantedLimits = node.quorum.queue(queue)?.limits
+        wantedLimits?.metadataIndex = machine.limits.metadataIndex
+        if wantedLimits != machine.limits || !machine.deadLetters.isEmpty { replica.wake() }
     }
 
     func leaderChanged() {
@@ -351,17 +362,19 @@ final class QuorumMember: ReplicatedMachine {
 
     var nextDeadline: UInt64? {
         guard replica.isLeader else { return nil }
-        let due = [lifetime.map { lease.deadline($0).nanoseconds }, askAgainAt, limitAgainAt, deadLettering.retryAt]
-            .compactMap { $0 }
-            .min()
-        guard let expiry = machine.nextExpiry, tickedUpTo < expiry else { return due }
-        return min(node.nanoseconds(ofWall: max(expiry, tickRetryAt)), due ?? .max)
+        let unusedDeadline = lifetime.map { lease.deadline($0).nanoseconds }
+        let deadlines = [unusedDeadline, askAgainAt, limitAgainAt, deadLettering.retryAt]
+        let earliestDeadline = deadlines.compactMap { $0 }.min()
+        guard let expiry = machine.nextExpiry, tickedUpTo < expiry else { return earliestDeadline }
+        let tickDeadline = node.nanoseconds(ofWall: max(expiry, tickRetryAt))
+        return min(tickDeadline, earliestDeadline ?? .max)
     }
 
     func isLogTooLong(_ group: borrowing RaftGroup) -> Bool {
         let logToStateRatio = node.alarms.isMemoryShort ? 1 : Self.maxLogToStateRatio
         let allowedBytes = max(spareBytes, logToStateRatio * machine.liveBytes)
         guard loggedBytes > allowedBytes || isWasteful else { return false }
+        // A snapshot helps only if entries have been applied since the last one.
         return group.appliedIndex > group.snapshot.position.index
     }
 
@@ -395,8 +408,8 @@ final class QuorumMember: ReplicatedMachine {
 
     func snapshotWritten(_ snapshot: [UInt8]) {
         // Reading the snapshot puts the messages that are left into new batches.
-        guard isWasteful, let packed = try? Self.read(snapshot) else { return }
-        machine = packed
+        guard isWasteful, let repackedMachine = try? Self.read(snapshot) else { return }
+        machine = repackedMachine
         #if PLANTED_FAULTS
             machine.plantedFault = node.plantedFault
         #endif
@@ -432,28 +445,34 @@ final class QuorumMember: ReplicatedMachine {
         }
         // order-free: an array
         for ended in effects.ended { tell(ended.node, ended.incarnation) { $0.gone(ended.consumer) } }
-        // Limit the bytes delivered to each other node. Consumers past the limit are told to ask for the rest.
-        var sent: [UInt32: Int] = [:]
-        var heldBack: [(node: UInt32, incarnation: UInt64, consumer: UInt64)] = []
+        emitDeliveries()
+        sendReplies()
+    }
+
+    /// Passes the deliveries in `effects` to their nodes. The bytes for each other node are limited, and consumers past
+    /// the limit are told to ask for the rest.
+    private func emitDeliveries() {
+        var sentBytesByNode: [UInt32: Int] = [:]
+        var heldBackConsumers: [(node: UInt32, incarnation: UInt64, consumer: UInt64)] = []
         for delivery in effects.deliveries {
             if delivery.node == node.number {
                 guard delivery.incarnation == node.incarnation, let queue = node.quorum.queue(queue) else { continue }
                 effects.withBytes(of: delivery.message) {
                     queue.receive(delivery.consumer, delivery.sequence, count: delivery.deliveryCount, $0)
                 }
-            } else if sent[delivery.node, default: 0] > Limits.quorumDeliveredBytes {
-                if !heldBack.contains(where: { $0.node == delivery.node && $0.consumer == delivery.consumer }) {
-                    heldBack.append((delivery.node, delivery.incarnation, delivery.consumer))
+            } else if sentBytesByNode[delivery.node, default: 0] > Limits.quorumDeliveredBytes {
+                if !heldBackConsumers.contains(where: { $0.node == delivery.node && $0.consumer == delivery.consumer })
+                {
+                    heldBackConsumers.append((delivery.node, delivery.incarnation, delivery.consumer))
                 }
             } else {
-                sent[delivery.node, default: 0] += Int(delivery.message.byteCount)
+                sentBytesByNode[delivery.node, default: 0] += Int(delivery.message.byteCount)
                 effects.withBytes(of: delivery.message) { bytes in
                     tell(delivery.node, delivery.incarnation) { $0.delivery(delivery, bytes) }
                 }
             }
         }
-        for (node, incarnation, consumer) in heldBack { tell(node, incarnation) { $0.more(consumer) } }
-        sendReplies()
+        for (node, incarnation, consumer) in heldBackConsumers { tell(node, incarnation) { $0.more(consumer) } }
     }
 
     /// Sends a reply to a node: to this node at once, to others together with the other replies of this tick.

@@ -79,6 +79,7 @@ extension QuorumQueue {
         }
     }
 
+    /// Sends a `basic.get` to the leader. Returns nil if the answer comes later.
     private func get(isAutomaticAck: Bool, _ origin: Origin) -> NodeAnswer? {
         switch origin {
         case .channel(let channel): guard openChannel(channel) != nil else { return .done }
@@ -104,6 +105,8 @@ extension QuorumQueue {
         subscriptions.values.contains { $0.mustResume }
     }
 
+    /// Completes the request with this command number. The meaning of `value` and `second` depends on the answer; see
+    /// `QuorumAnswer`.
     func answered(_ number: UInt64, _ answer: QuorumAnswer, _ value: UInt64, _ second: UInt64) {
         guard let place = requests.firstIndex(where: { $0.number == number }) else { return }
         let request = requests.remove(at: place).request
@@ -121,13 +124,7 @@ extension QuorumQueue {
             node.answer(request.origin, .removed(messages: Int(clamping: value)))
         case (.get(let subscription, let isAutomaticAck), .got):
             readyCount = Int(clamping: second)
-            // The channel has ended before the answer came: the message is requeued when its pseudo-consumer ends.
-            guard subscriptions[subscription.id] === subscription else { return node.answer(request.origin, .empty) }
-            subscription.isAttached = true
-            subscription.got[value] = (request.origin, readyCount, isAutomaticAck)
-            if let early = subscription.early.removeValue(forKey: value) {
-                early.message.withUnsafeBytes { answerGet(subscription, value, early.count, $0) }
-            }
+            expectDelivery(value, of: subscription, for: request.origin, isAutomaticAck: isAutomaticAck)
         case (.get(let subscription, _), .empty):
             // An empty queue creates no pseudo-consumer, so `isAttached` stays as it is.
             readyCount = 0
@@ -142,6 +139,7 @@ extension QuorumQueue {
             guard let consumer = subscription.consumer else { return }
             subscription.isAttached = true
             if subscription.isBehind { resume(subscription) }
+            // If the node itself has subscribed the consumer again, no client waits for an answer.
             if case .node = request.origin { return resume(consumer) }
             node.answer(request.origin, .consuming(consumer, queue))
         case (.attach(let subscription), .inExclusiveUse):
@@ -156,7 +154,8 @@ extension QuorumQueue {
         case (.prepare(let preparation), _):
             // If the answer is `forgotten`, the leader considered this node down, so some of the deliveries may have
             // gone back to the queue.
-            preparation.answered(isWhole: answer == .prepared && value == 0, in: node)
+            let missingDeliveries = value
+            preparation.answered(isWhole: answer == .prepared && missingDeliveries == 0, in: node)
         case (.attach(let subscription), _): reattach(subscription, origin: request.origin)
         case (_, _):
             node.answer(
@@ -168,6 +167,19 @@ extension QuorumQueue {
         }
     }
 
+    /// Records which `basic.get` a delivery is for, and answers that request at once if the delivery has arrived.
+    private func expectDelivery(
+        _ sequence: UInt64, of subscription: QuorumSubscription, for origin: Origin, isAutomaticAck: Bool
+    ) {
+        // If the channel has ended before the answer came, the message is requeued when its pseudo-consumer ends.
+        guard subscriptions[subscription.id] === subscription else { return node.answer(origin, .empty) }
+        subscription.isAttached = true
+        subscription.got[sequence] = (origin, readyCount, isAutomaticAck)
+        if let delivery = subscription.early.removeValue(forKey: sequence) {
+            delivery.message.withUnsafeBytes { answerGet(subscription, sequence, delivery.count, $0) }
+        }
+    }
+
     private func forget(_ subscription: QuorumSubscription) {
         subscriptions[subscription.id] = nil
         node.quorum.forget(subscription.id, of: subscription.owner)
@@ -176,23 +188,26 @@ extension QuorumQueue {
 
     /// Subscribes a consumer again after the leader has considered this node down, requeued the consumer's deliveries
     /// and forgotten the consumer.
-    func reattach(_ lost: QuorumSubscription, origin: Origin = .node) {
+    func reattach(_ subscription: QuorumSubscription, origin: Origin = .node) {
         var origin = origin
         // If a client still waits for the first subscription, the new one answers it.
-        let attachesLost = { (request: QuorumRequest) in
-            if case .attach(let other) = request.kind { other === lost } else { false }
+        let isAttachRequest = { (request: QuorumRequest) in
+            if case .attach(let other) = request.kind { other === subscription } else { false }
         }
-        if let place = requests.firstIndex(where: { attachesLost($0.request) }) {
+        if let place = requests.firstIndex(where: { isAttachRequest($0.request) }) {
             origin = requests.remove(at: place).request.origin
             forgetSent()
         }
-        forget(lost)
-        tell { $0.end(lost.id, delivered: lost.delivered) }
-        for waiting in lost.got.sorted(by: { $0.key < $1.key }) { node.answer(waiting.value.origin, .empty) }
-        guard let consumer = lost.consumer, consumer.subscription == lost.id, !consumer.isCancelled,
-            case .channel(let channel) = lost.owner, openChannel(channel) != nil
+        forget(subscription)
+        tell { $0.end(subscription.id, delivered: subscription.delivered) }
+        // A `basic.get` that still waits for its delivery will not receive it any more.
+        for (_, pendingGet) in subscription.got.sorted(by: { $0.key < $1.key }) {
+            node.answer(pendingGet.origin, .empty)
+        }
+        guard let consumer = subscription.consumer, consumer.subscription == subscription.id, !consumer.isCancelled,
+            case .channel(let channel) = subscription.owner, openChannel(channel) != nil
         else { return }
-        let isStarted = lost.isStarted
+        let isStarted = subscription.isStarted
         attach(consumer, of: channel, origin)
         subscriptions[consumer.subscription]?.isStarted = isStarted
     }
@@ -231,7 +246,7 @@ extension QuorumQueue {
         }
     }
 
-    /// Handles the leader's notice that it is holding back deliveries. Asks for them at once if the consumer can take
+    /// Handles the leader's reply that it is holding back deliveries. Asks for them at once if the consumer can take
     /// them; otherwise `resume` asks later.
     func leaderHoldsMore(for subscription: QuorumSubscription) {
         subscription.isFull = true
@@ -243,6 +258,7 @@ extension QuorumQueue {
         }
     }
 
+    /// Hands a delivery to the `basic.get` that waits for it, or requeues it if there is none.
     private func answerGet(
         _ subscription: QuorumSubscription, _ sequence: UInt64, _ count: UInt32, _ message: UnsafeRawBufferPointer
     ) {
@@ -252,16 +268,16 @@ extension QuorumQueue {
                 sequence: sequence, count: count, message: Array(message))
             return
         }
-        guard let waiting = subscription.got.removeValue(forKey: sequence),
+        guard let pendingGet = subscription.got.removeValue(forKey: sequence),
             let entry = entry(sequence, count, message, subscription.id)
         else {
             settle(subscription.id, sequence, .requeue)
             return
         }
-        readyCount = waiting.ready
-        node.answer(waiting.origin, .got(entry, queue))
+        readyCount = pendingGet.ready
+        node.answer(pendingGet.origin, .got(entry, queue))
         // With automatic acknowledgement, this node acks the message as soon as it has been sent to the client.
-        if waiting.isAutomaticAck { settle(subscription.id, sequence, .ack) }
+        if pendingGet.isAutomaticAck { settle(subscription.id, sequence, .ack) }
     }
 
     /// Whether a `basic.get` of this subscription is still waiting for the leader's answer.
@@ -282,9 +298,10 @@ extension QuorumQueue {
         _ sequence: UInt64, _ count: UInt32?, _ message: UnsafeRawBufferPointer, _ consumer: UInt64
     ) -> QueueEntry? {
         guard let (record, bodyBytes) = node.store.allocate(delivered: message, count: count) else { return nil }
+        let isRedelivered = (count ?? 0) > 0
         return QueueEntry(
             sequence: sequence, subscription: consumer, record: record, bodyBytes: UInt32(clamping: bodyBytes),
-            flags: count ?? 0 > 0 ? QueueEntry.redelivered : 0)
+            flags: isRedelivered ? QueueEntry.redelivered : 0)
     }
 
     private func deliver(
@@ -302,8 +319,9 @@ extension QuorumQueue {
         let id = consumer.subscription
         guard let subscription = subscriptions[id] else { return }
         subscription.isStarted = true
-        while consumer.channel.canTakeDelivery(below: Limits.quorumBytesPerTick), let next = subscription.popFirst() {
-            next.message.withUnsafeBytes { deliver(next.sequence, next.count, $0, to: consumer, id) }
+        while consumer.channel.canTakeDelivery(below: Limits.quorumBytesPerTick), let delivery = subscription.popFirst()
+        {
+            delivery.message.withUnsafeBytes { deliver(delivery.sequence, delivery.count, $0, to: consumer, id) }
         }
         if !subscription.pending.isEmpty {
             consumer.channel.connection.noteStalled(consumer)

@@ -27,10 +27,10 @@ final class QuorumQueue {
     private(set) var deadLetters: DeadLetterTarget?
 
     // Commands on their way to the leader.
-    private var next: UInt64 = 1
+    private var nextCommand: UInt64 = 1
     private var batch: QuorumBatch?
     private var batchFirst: UInt64 = 0
-    private var sent = Deque<Sent>()
+    private var sentBatches = Deque<Sent>()
     private(set) var sentBytes = 0
     private var confirmed: UInt64 = 0
     private var retryAt: Instant?
@@ -71,19 +71,19 @@ final class QuorumQueue {
     @inline(__always)
     func command(_ write: (inout QuorumBatch) -> Void) -> UInt64 {
         if batch == nil {
-            batchFirst = next
+            batchFirst = nextCommand
             // The floor tells the leader which stored answers it may discard. It must not pass the first unconfirmed
             // command, because that may be a publish whose refusal has not reached this node yet.
             batch = QuorumBatch(
-                node: node.number, incarnation: node.incarnation, first: next,
+                node: node.number, incarnation: node.incarnation, first: nextCommand,
                 floor: min(requests.first?.number ?? .max, confirmed + 1))
             noteBusy()
         }
         // swift-format-ignore: NeverForceUnwrap
         let byteCount = batch!.add(write)  // set before it is used
-        next &+= 1
+        nextCommand &+= 1
         if byteCount > QuorumBatch.fullBytes { sendBatch() }
-        return next &- 1
+        return nextCommand &- 1
     }
 
     func noteBusy() {
@@ -96,7 +96,7 @@ final class QuorumQueue {
     func ask(_ request: QuorumRequest, _ write: (inout QuorumBatch) -> Void) {
         finishSettling()
         // Record the request first, because `command` may begin a batch, whose floor must not be above this request.
-        requests.append((next, request))
+        requests.append((nextCommand, request))
         _ = command(write)
     }
 
@@ -124,21 +124,23 @@ final class QuorumQueue {
 
     /// Sends the commands that have been collected.
     private func sendBatch() {
-        guard let whole = batch.take() else { return }
-        let bytes = whole.finish()
-        sent.append(Sent(first: batchFirst, last: next - 1, bytes: bytes))
+        guard let openBatch = batch.take() else { return }
+        let bytes = openBatch.finish()
+        sentBatches.append(Sent(first: batchFirst, last: nextCommand - 1, bytes: bytes))
         sentBytes += bytes.count
         node.quorum.backlogChanged(by: bytes.count)
         if target.node == nil { target.choose(member?.leader, or: candidates) }
         // If older batches are due, `flush` sends all of them soon, in order.
         let isRetryDue = retryAt.map { $0 <= node.now } ?? false
-        if let node = target.node, !isRetryDue, target.isKnown || sent.count == 1 { transmit(bytes, to: node) }
+        // A node that is not known to lead is sent only the first batch.
+        let mayTransmit = target.isKnown || sentBatches.count == 1
+        if let node = target.node, !isRetryDue, mayTransmit { transmit(bytes, to: node) }
         if retryAt == nil { retryLater() }
     }
 
     private func retryLater() {
         // If commands wait and no leader is known, the next node is asked soon.
-        let isUrgent = target.node == nil && !sent.isEmpty
+        let isUrgent = target.node == nil && !sentBatches.isEmpty
         let delay = isUrgent ? Limits.quorumLeaderlessMilliseconds : answerTimeoutMilliseconds
         retryAt = node.now.advanced(milliseconds: delay)
         watch()
@@ -151,7 +153,8 @@ final class QuorumQueue {
 
     /// Sets a timer for `retryAt`, unless one is already set to fire by then.
     private func watch() {
-        guard let retryAt, timerDeadline.map({ retryAt < $0 }) ?? true else { return }
+        guard let retryAt else { return }
+        if let timerDeadline, timerDeadline <= retryAt { return }
         timerDeadline = retryAt
         node.timers.insert(Timer(deadline: retryAt, target: .quorumQueue(queue.id)))
     }
@@ -167,8 +170,8 @@ final class QuorumQueue {
 
     /// The nodes to ask for the leader: the initial members, then all others, as the members may have changed.
     private func candidates() -> [UInt32] {
-        let up = node.replicas.upNodes
-        return settings.members.filter(up.contains) + up.filter { !settings.members.contains($0) }
+        let upNodes = node.replicas.upNodes
+        return settings.members.filter(upNodes.contains) + upNodes.filter { !settings.members.contains($0) }
     }
 
     private func transmit(_ bytes: [UInt8], to leader: UInt32) {
@@ -182,11 +185,12 @@ final class QuorumQueue {
     /// Sends all commands again that are not known to be applied.
     private func sendAgain() {
         let hasConsumerBehind = hasConsumerBehind
-        guard !sent.isEmpty || hasConsumerBehind else { return }
+        guard !sentBatches.isEmpty || hasConsumerBehind else { return }
         target.askAgain(member?.leader, or: candidates)
         retryLater()
         guard let node = target.node else { return }
-        for batch in target.isKnown ? sent[...] : sent.prefix(1) { transmit(batch.bytes, to: node) }
+        // A node that is not known to lead is sent only the first batch.
+        for batch in target.isKnown ? sentBatches[...] : sentBatches.prefix(1) { transmit(batch.bytes, to: node) }
         guard hasConsumerBehind else { return }
         for (_, subscription) in subscriptions.sorted(by: { $0.key < $1.key }) where subscription.mustResume {
             resume(subscription)
@@ -242,7 +246,9 @@ final class QuorumQueue {
     /// Called when a node sends a reply that only a leader sends. If that node was not known to lead, all waiting
     /// batches are now sent to it.
     private func hasAnswered(_ leader: UInt32) {
-        guard target.hasAnswered(leader), sent.count > 1 else { return }
+        let isNewlyKnown = target.hasAnswered(leader)
+        // Until now the node has been sent only the first batch.
+        guard isNewlyKnown, sentBatches.count > 1 else { return }
         retryAt = node.now
         noteBusy()
     }
@@ -279,7 +285,7 @@ final class QuorumQueue {
                 hasAnswered(leader)
                 retryAt = node.now
                 noteBusy()
-            case .gone(let id): if let lost = subscriptions[id] { reattach(lost) }
+            case .gone(let id): if let subscription = subscriptions[id] { reattach(subscription) }
             case .resumed(let id): subscriptions[id]?.isBehind = false
             case .more(let id): if let subscription = subscriptions[id] { leaderHoldsMore(for: subscription) }
             case .inDoubt(let name): node.rollForward.outbox(for: .queue(queue.id), in: node).ask(about: name)
@@ -292,11 +298,12 @@ final class QuorumQueue {
         return !reader.isMalformed
     }
 
-    private func redirected(to leader: UInt32, by asked: UInt32) {
+    /// Handles a redirect, unless the local member knows the leader. `leader` is 0 if the sender knows of no leader.
+    private func redirected(to leader: UInt32, by sender: UInt32) {
         guard member?.leader == nil else { return }
         // A redirect to the sender itself announces a new leader. Deliveries may have been lost with the old leader.
-        if leader == asked { return leads(leader) }
-        guard target.node == asked || target.node == nil else { return }
+        if leader == sender { return leads(leader) }
+        guard target.node == sender || target.node == nil else { return }
         if leader == 0 || !node.replicas.upNodes.contains(leader) {
             target.leads(nil)
             if retryAt != nil { retryLater() }
@@ -306,13 +313,14 @@ final class QuorumQueue {
     }
 
     private func confirm(upTo number: UInt64) {
-        guard number > confirmed, number < next else { return }
+        guard number > confirmed, number < nextCommand else { return }
         confirmed = number
         // The leader is answering, so restart the retry timer with the shortest timeout. An early retry costs only
         // bandwidth, because the leader ignores commands that are already in its log. A retry that is already due is
         // not postponed, because consumers may be waiting for it and each confirm would delay it again.
-        if retryAt.map({ $0 > node.now }) ?? true {
-            retryAt = sent.isEmpty ? nil : node.now.advanced(milliseconds: Limits.quorumRetryMilliseconds)
+        let isRetryDue = retryAt.map { $0 <= node.now } ?? false
+        if !isRetryDue {
+            retryAt = sentBatches.isEmpty ? nil : node.now.advanced(milliseconds: Limits.quorumRetryMilliseconds)
             watch()
         }
         forgetSent()
@@ -325,8 +333,9 @@ final class QuorumQueue {
 
     /// Forgets applied batches. A batch with an open request stays, because its answer may be lost.
     func forgetSent() {
-        while let batch = sent.first, batch.last <= confirmed, batch.last < requests.first?.number ?? .max {
-            sent.removeFirst()
+        let firstOpenRequest = requests.first?.number ?? .max
+        while let batch = sentBatches.first, batch.last <= confirmed, batch.last < firstOpenRequest {
+            sentBatches.removeFirst()
             sentBytes -= batch.bytes.count
             node.quorum.backlogChanged(by: -batch.bytes.count)
         }
@@ -335,9 +344,10 @@ final class QuorumQueue {
     /// Nacks one publish and removes it from `publishes`, so that the next cumulative confirm does not cover it.
     private func refuse(_ number: UInt64) {
         guard number > confirmed else { return }
-        if let refused = publishes.remove(number) { tell(refused, isRefused: true) }
+        if let publish = publishes.remove(number) { tell(publish, isRefused: true) }
     }
 
+    /// Confirms or nacks a run of publishes to its publisher.
     private func tell(_ run: OutstandingPublishes.Run, isRefused: Bool) {
         guard case .channel(let reference) = run.publisher else {
             return node.answer(run.publisher, isRefused ? .failed(.queueIsFull) : .done)
@@ -352,7 +362,8 @@ final class QuorumQueue {
 
     /// Whether publishers must wait, because too many commands are on their way to the leader.
     var isBackedUp: Bool {
-        sentBytes > (node.quorum.isBackedUp ? Limits.quorumQueueShareBytes : Limits.quorumQueueBacklogBytes)
+        let limit = node.quorum.isBackedUp ? Limits.quorumQueueShareBytes : Limits.quorumQueueBacklogBytes
+        return sentBytes > limit
     }
 
     /// Sends a message to the leader. If the channel is in confirm mode, `number` is the publish's sequence number,
@@ -376,14 +387,16 @@ final class QuorumQueue {
     /// Answers a request of the control plane when the message that it has just published is in the queue, or when the
     /// queue has refused it.
     func answerWhenPublished(_ request: UInt64) {
-        publishes.add(1, of: .control(request), command: next - 1)
+        // The request has only this one publish, which is the most recent command.
+        publishes.add(1, of: .control(request), command: nextCommand - 1)
     }
 
+    /// Makes a commit wait until all commands so far have been applied. Returns false if there is nothing to wait for.
     func commit(_ end: TransactionEnd) -> Bool {
         finishSettling()
-        let last = next - 1
-        guard !isDeleted, last > confirmed else { return false }
-        commits.append((last, end))
+        let lastCommand = nextCommand - 1
+        guard !isDeleted, lastCommand > confirmed else { return false }
+        commits.append((lastCommand, end))
         return true
     }
 
@@ -399,13 +412,15 @@ final class QuorumQueue {
         return settle(delivery.entry.subscription, delivery.entry.sequence, how)
     }
 
+    /// Settles one delivery. Consecutive settlements of the same kind are merged into one command. Returns false if the
+    /// queue or the consumer is gone.
     @discardableResult
     func settle(_ consumer: UInt64, _ sequence: UInt64, _ how: QuorumSettlement) -> Bool {
         guard !isDeleted, subscriptions[consumer] != nil else { return false }
-        if let open = settling, open.consumer == consumer, open.how == how,
-            open.sequences.upperBound &+ 1 == sequence
+        if let run = settling, run.consumer == consumer, run.how == how,
+            run.sequences.upperBound &+ 1 == sequence
         {
-            settling?.sequences = open.sequences.lowerBound...sequence
+            settling?.sequences = run.sequences.lowerBound...sequence
             return true
         }
         finishSettling()
@@ -414,10 +429,11 @@ final class QuorumQueue {
         return true
     }
 
+    /// Turns the settlements that were held back for merging into a command.
     func finishSettling() {
-        guard let open = settling else { return }
+        guard let run = settling else { return }
         settling = nil
-        _ = command { $0.settle(open.consumer, open.how, open.sequences) }
+        _ = command { $0.settle(run.consumer, run.how, run.sequences) }
     }
 
     // MARK: Ending
@@ -425,7 +441,7 @@ final class QuorumQueue {
     func deleted() {
         isDeleted = true
         node.quorum.backlogChanged(by: -sentBytes)
-        sent.removeAll()
+        sentBatches.removeAll()
         sentBytes = 0
         batch = nil
         settling = nil
@@ -437,6 +453,6 @@ final class QuorumQueue {
         // The waiting publishes count as confirmed, as in a classic queue: their messages were deleted, not lost.
         while let run = publishes.popFirst(through: .max) { tell(run, isRefused: false) }
         while let commit = commits.popFirst() { commit.end.partEnded(isDone: true, in: node) }
-        while let waiting = requests.popFirst() { isGone(for: waiting.request) }
+        while let (_, request) = requests.popFirst() { isGone(for: request) }
     }
 }

@@ -64,9 +64,9 @@ final class QuorumQueues {
     /// Sends the commands that have been collected.
     func flush() {
         guard !busy.isEmpty else { return }
-        let turn = busy
+        let busyQueues = busy
         busy.removeAll(keepingCapacity: true)
-        for queue in turn { queue.flush() }
+        for queue in busyQueues { queue.flush() }
     }
 
     // MARK: Consumers
@@ -87,8 +87,8 @@ final class QuorumQueues {
     }
 
     func channelEnded(_ channel: ChannelReference) {
-        guard !consumers.isEmpty, let ending = consumers.removeValue(forKey: channel) else { return }
-        for (id, queue) in ending.sorted(by: { $0.key < $1.key }) { queue.end(id) }
+        guard !consumers.isEmpty, let queuesByConsumer = consumers.removeValue(forKey: channel) else { return }
+        for (id, queue) in queuesByConsumer.sorted(by: { $0.key < $1.key }) { queue.end(id) }
     }
 
     // MARK: Other nodes

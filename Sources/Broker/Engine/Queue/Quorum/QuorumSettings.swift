@@ -26,9 +26,11 @@ struct QuorumSettings {
         members = definition.members.isEmpty ? [1] : definition.members
         beginning = Membership(voters: members.map { MemberID(node: $0) })
         self.limits = QuorumLimits(definition, limits, policy: nil, deadLetters: deadLetters)
-        var first = self.limits
-        if let declared = definition.arguments[Self.deliveryLimit]?.integer, declared < 0 { first.deliveryLimit = 0 }
-        firstLimits = first
+        var initialLimits = self.limits
+        if let declaredLimit = definition.arguments[Self.deliveryLimit]?.integer, declaredLimit < 0 {
+            initialLimits.deliveryLimit = 0
+        }
+        firstLimits = initialLimits
     }
 
     /// How many members a declaration asks for.
@@ -54,11 +56,11 @@ struct QuorumSettings {
     ///
     /// - Throws: `PRECONDITION_FAILED`, with RabbitMQ's text, if the queue is exclusive, non-durable or auto-delete.
     static func check(_ definition: QueueDefinition, queue: String, virtualHost: String) throws(ProtocolException) {
-        let refused = [
+        let forbiddenProperties = [
             ("exclusive-owner", definition.exclusiveOwner != nil), ("non-durable", !definition.isDurable),
             ("auto-delete", definition.isAutoDelete),
         ]
-        for (property, isSet) in refused where isSet {
+        for (property, isSet) in forbiddenProperties where isSet {
             throw ProtocolException(
                 .preconditionFailed, "invalid property '\(property)' for queue '\(queue)' in vhost '\(virtualHost)'")
         }
@@ -69,9 +71,11 @@ extension QuorumLimits {
     /// The limits of a declaration and a policy. Their length limits and TTLs have already been merged into `limits`.
     init(_ definition: QueueDefinition, _ limits: QueueLimits, policy: Policy?, deadLetters: DeadLetterTarget?) {
         // A negative number means no limit (RabbitMQ 4, "Quorum Queues": poison message handling).
-        let declared = definition.arguments[QuorumSettings.deliveryLimit]?.integer.flatMap { $0 < 0 ? nil : $0 }
-        let limiting = [policy?.doubt == nil ? declared : nil, policy?.number("delivery-limit")]
-        let deliveryLimit = limiting.compactMap { $0 }.min()
+        let declaredLimit = definition.arguments[QuorumSettings.deliveryLimit]?.integer.flatMap { $0 < 0 ? nil : $0 }
+        // While it is unknown which policy applies, the queue must not drop messages because of its arguments alone.
+        let argumentLimit = policy?.doubt == nil ? declaredLimit : nil
+        let policyLimit = policy?.number("delivery-limit")
+        let deliveryLimit = [argumentLimit, policyLimit].compactMap { $0 }.min()
         self.init(
             maxLength: limits.maxLength, maxBytes: limits.maxBytes,
             // RabbitMQ's quorum queues cannot dead-letter refused publishes. They drop their oldest messages instead.

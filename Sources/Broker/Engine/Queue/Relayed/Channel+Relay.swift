@@ -9,8 +9,8 @@ extension Channel {
         guard let (key, ids, kind) = RelayPublish.decode(payload), let relays = node.cluster?.relays else {
             return nil
         }
-        if let known = lastRoute, known.answers(payload, version: node.topology.version) {
-            return (known, key)
+        if let cachedRoute = lastRoute, cachedRoute.answers(payload, version: node.topology.version) {
+            return (cachedRoute, key)
         }
         // Deleted queues are left out. A queue that has moved to another node stays in the route: a message for it is
         // later refused or, if it belongs to a transaction, forwarded.
@@ -26,11 +26,13 @@ extension Channel {
     /// Handles a `RelayMark`, which groups the publishes since the previous mark into one transaction of the sending
     /// node.
     func receiveRelayMark(_ payload: UnsafeRawBufferPointer) throws(ProtocolException) {
+        // Skip the class and method ids.
         var reader = WireReader(payload.dropFirst(4))
         guard let mark = try? RelayMark(decoding: &reader), reader.remaining == 0, transaction != nil else {
             throw ProtocolException(.frameError, "the end of a transaction on a relay that cannot be read")
         }
-        transaction?.marks.append((transaction?.publishes.count ?? 0, mark.transaction, mark.isRepeated))
+        let publishCount = transaction?.publishes.count ?? 0
+        transaction?.marks.append((publishCount, mark.transaction, mark.isRepeated))
     }
 
     /// Sends a settlement to the node that made the delivery. Returns that node, or nil if that node has forgotten the
@@ -38,7 +40,7 @@ extension Channel {
     func settleRelayed(_ delivery: UnackedDelivery, _ settlement: Settlement) -> UInt32? {
         // order-free: there is one at most
         guard let relay = connection.relays.values.first(where: { $0.number == delivery.entry.relay }),
-            let inner = relay.known(reference), relay.settle(delivery, settlement, on: inner)
+            let relayChannel = relay.known(reference), relay.settle(delivery, settlement, on: relayChannel)
         else { return nil }
         return relay.home
     }
@@ -47,10 +49,10 @@ extension Channel {
     /// settlements now to queues on other nodes and to quorum queues, which would otherwise requeue those messages.
     /// `Returning` completes the settlement for local queues.
     func settleDecidedOnOtherNodes() {
-        guard let decided = unacked.decided else { return }
+        guard let decision = unacked.decided else { return }
         _ = unacked.update(after: 0, limit: .max) { delivery, queue in
-            if delivery.state == .held, delivery.tag <= decided.upTo {
-                if !queue.isLocal { queue.forward(decided.settlement, of: delivery, on: self) }
+            if delivery.state == .held, delivery.tag <= decision.upTo {
+                if !queue.isLocal { queue.forward(decision.settlement, of: delivery, on: self) }
             }
             return nil
         }

@@ -13,9 +13,8 @@ extension Relay {
     /// forgotten the delivery or did not make it.
     func settle(_ delivery: UnackedDelivery, _ settlement: Settlement, on channel: RelayChannel) -> Bool {
         let entry = delivery.entry
-        guard entry.relay == number, !channel.isClosing,
-            delivery.tag > channel.lastEarlierTag
-        else { return false }
+        let cameThroughChannel = entry.relay == number && delivery.tag > channel.lastEarlierTag
+        guard cameThroughChannel, !channel.isClosing else { return false }
         switch settlement {
         case .ack: send(BasicAck(deliveryTag: entry.sequence), on: channel)
         case .requeue: send(BasicReject(deliveryTag: entry.sequence, requeue: true), on: channel)
@@ -28,8 +27,8 @@ extension Relay {
     /// Commits the settlements that were sent outside the client's own transactions.
     func commitPendingSettlements() {
         mayBeUncommitted = false
-        for channel in channels.values.sorted(by: { $0.number < $1.number })
-        where channel.isUncommitted && !channel.isClosing {
+        let sortedChannels = channels.values.sorted { $0.number < $1.number }
+        for channel in sortedChannels where channel.isUncommitted && !channel.isClosing {
             if isCommitting(channel) { mayBeUncommitted = true } else { commit(channel, for: nil) }
         }
     }

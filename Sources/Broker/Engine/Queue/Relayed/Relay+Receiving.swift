@@ -4,11 +4,14 @@ internal import WarrenManagementModel
 
 /// Handles what the home sends on a relay.
 extension Relay {
+    /// The size of the class and method ids, with which the payload of every method frame begins.
+    private static var methodIDBytes: Int { 4 }
+
     func receive(_ frame: ParsedFrame) throws(ClusterFrame.Failure) {
         switch frame.type {
         case .heartbeat: return
         case .method:
-            guard frame.payload.count >= 4 else { throw .malformed }
+            guard frame.payload.count >= Self.methodIDBytes else { throw .malformed }
             if frame.channel == 0 { return try receiveOnConnection(frame.payload) }
             // Frames for a closed or unknown channel are ignored.
             guard let channel = channels[frame.channel] else { return }
@@ -63,24 +66,14 @@ extension Relay {
         case .channelClose(let close):
             send(ChannelCloseOK(), on: channel)
             closedByHome(channel, ProtocolException(close.replyCode, close.replyText))
-        case .basicCancel(let cancel):
-            guard let consumer = channel.consumers.removeValue(forKey: cancel.consumerTag), !consumer.isCancelled,
-                let client = channel.client.flatMap(node.channel)
-            else { return }
-            // The leader of a mirrored queue has changed. The consumer moves when this node's metadata names the new
-            // leader. If this same home has become the leader again, the metadata may have changed already, so schedule
-            // the move here too.
-            guard !consumer.queue.keeps(consumer) else {
-                return relays.attachLater(to: consumer.queue, after: homeIndex)
-            }
-            client.queueDeleted(under: consumer)
+        case .basicCancel(let cancel): cancelledByHome(cancel.consumerTag, on: channel)
         case .basicCancelOK(let cancelOK):
             channel.consumers[cancelOK.consumerTag] = nil
             channel.leaving[cancelOK.consumerTag] = nil
             if channel.question?.cancelled.exact == cancelOK.consumerTag.exact { answer(channel, .done) }
         case .basicConsumeOK(let consumeOK):
-            if let attached = channel.attaching.removeValue(forKey: consumeOK.consumerTag) {
-                return began(attached, on: channel)
+            if let movedConsumer = channel.attaching.removeValue(forKey: consumeOK.consumerTag) {
+                return began(movedConsumer, on: channel)
             }
             guard let question = channel.question, let consumer = question.consumer else { throw .malformed }
             channel.consumers[consumeOK.consumerTag] = consumer
@@ -105,14 +98,31 @@ extension Relay {
         }
     }
 
+    /// Handles a `basic.cancel` from the home, which means that the queue was deleted or has a new leader.
+    private func cancelledByHome(_ tag: String, on channel: RelayChannel) {
+        guard let consumer = channel.consumers.removeValue(forKey: tag), !consumer.isCancelled,
+            let client = channel.client.flatMap(node.channel)
+        else { return }
+        if consumer.queue.keeps(consumer) {
+            // The leader of a mirrored queue has changed. The consumer moves when this node's metadata names the new
+            // leader. If this same home has become the leader again, the metadata may have changed already, so schedule
+            // the move here too.
+            relays.attachLater(to: consumer.queue, after: homeIndex)
+        } else {
+            client.queueDeleted(under: consumer)
+        }
+    }
+
     /// Called when the home has accepted a consumer that moved there after a change of leader. Cancels the consumer
     /// again if it has ended or the queue has moved since.
     private func began(_ consumer: Consumer, on channel: RelayChannel) {
-        guard consumer.isCancelled || consumer.queue.relayed?.home != home else {
-            return channel.consumers[consumer.tag] = consumer
+        let isStillWanted = !consumer.isCancelled && consumer.queue.relayed?.home == home
+        if isStillWanted {
+            channel.consumers[consumer.tag] = consumer
+        } else {
+            channel.leaving[consumer.tag] = consumer
+            send(BasicCancel(consumerTag: consumer.tag), on: channel)
         }
-        channel.leaving[consumer.tag] = consumer
-        send(BasicCancel(consumerTag: consumer.tag), on: channel)
     }
 
     /// Handles `RelayMoved`: the home no longer leads the queue that a request was for, or is about to delete that
@@ -120,7 +130,7 @@ extension Relay {
     private func moved(
         _ payload: UnsafeRawBufferPointer, on channel: RelayChannel
     ) throws(ClusterFrame.Failure) {
-        var reader = WireReader(payload.dropFirst(4))
+        var reader = WireReader(payload.dropFirst(Self.methodIDBytes))
         guard let moved = try? RelayMoved(decoding: &reader) else { throw .malformed }
         guard !channel.isClosing else { return }
         if let consumer = channel.attaching.removeValue(forKey: moved.consumerTag) {
@@ -136,6 +146,7 @@ extension Relay {
         if channel.client == nil { close(channel) }
     }
 
+    /// Answers the request that waits on a channel. A channel that was opened only for that request is then closed.
     private func answer(_ channel: RelayChannel, _ answer: NodeAnswer) {
         guard let question = channel.question else { return }
         channel.question = nil
@@ -144,15 +155,16 @@ extension Relay {
     }
 
     private func confirmed(_ tag: UInt64, multiple: Bool, isRefused: Bool, on channel: RelayChannel) {
+        // A channel without a client carries a single publish of the node itself.
         guard channel.client != nil else { return answer(channel, isRefused ? .failed(.queueIsFull) : .done) }
         let numbers = channel.confirmed(tag, multiple: multiple)
-        let watched = channel.watchedQueues(of: numbers)
+        let watchedQueueIDs = channel.watchedQueues(of: numbers)
         guard !numbers.isEmpty, let client = channel.client.flatMap(node.channel), client.phase == .open else {
             return
         }
         for number in numbers { client.settleConfirms(number, through: number, isRefused: isRefused) }
         guard !isRefused else { return }
-        for queue in watched { node.recorder?.confirmed(queue: queue, count: 1, at: node.now) }
+        for queue in watchedQueueIDs { node.recorder?.confirmed(queue: queue, count: 1, at: node.now) }
     }
 
     /// The home has closed a channel with an error. The error goes to the waiting request, or closes the client's
@@ -173,12 +185,13 @@ extension Relay {
 
     // MARK: Contents
 
+    /// Reads a `basic.deliver` or `basic.get-ok`, and prepares the channel for the message that follows.
     private func beginContent(
         _ payload: UnsafeRawBufferPointer, _ id: MethodID, on channel: RelayChannel
     ) throws(ClusterFrame.Failure) {
         do throws(WireError) {
             var reader = WireReader(payload)
-            _ = try reader.readUInt32()
+            _ = try reader.readUInt32()  // class and method ids
             let isDelivery = id == BasicDeliver.id
             var consumer: Consumer?
             if isDelivery {
@@ -188,8 +201,8 @@ extension Relay {
             let tag = try reader.readUInt64()
             let isRedelivered = try reader.readUInt8() != 0
             let keyStart = payload.count - reader.remaining
-            _ = try reader.readShortBytes()
-            _ = try reader.readShortBytes()
+            _ = try reader.readShortBytes()  // exchange
+            _ = try reader.readShortBytes()  // routing key
             let key = Array(payload[keyStart..<payload.count - reader.remaining])
             if !isDelivery { channel.question?.relayed.heard(readyCount: Int(try reader.readUInt32())) }
             guard reader.remaining == 0 || channel.isClosing else { throw .malformed }

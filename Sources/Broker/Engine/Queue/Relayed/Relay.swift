@@ -16,6 +16,9 @@ final class Relay {
         let channel: RelayChannel
     }
 
+    /// The AMQP reply code of an orderly close.
+    private static let replySuccess: UInt16 = 200
+
     let number: UInt64
     let home: UInt32
     /// The client's connection; nil if the node itself uses the relay.
@@ -95,7 +98,7 @@ final class Relay {
 
     /// The channel for messages that get no confirm; see `PublishOrigin.notice`.
     func channelForNotices() -> RelayChannel {
-        if let known = notices, channels[known.number] === known, !known.isClosing { return known }
+        if let notices, channels[notices.number] === notices, !notices.isClosing { return notices }
         let channel = openForControl()
         notices = channel
         return channel
@@ -104,11 +107,11 @@ final class Relay {
     private func open(
         preferring number: UInt16, for reference: ChannelReference?, lastEarlierTag: UInt64
     ) -> RelayChannel {
-        var free = number
+        var freeNumber = number
         // There is always a free number: a client has fewer channels than numbers, and few are closing at a time.
-        while free == 0 || channels[free] != nil { free &+= 1 }
-        let channel = RelayChannel(number: free, client: reference, lastEarlierTag: lastEarlierTag)
-        channels[free] = channel
+        while freeNumber == 0 || channels[freeNumber] != nil { freeNumber &+= 1 }
+        let channel = RelayChannel(number: freeNumber, client: reference, lastEarlierTag: lastEarlierTag)
+        channels[freeNumber] = channel
         send(ChannelOpen(), on: channel)
         return channel
     }
@@ -124,7 +127,7 @@ final class Relay {
     func close(_ channel: RelayChannel) {
         guard !channel.isClosing else { return }
         channel.isClosing = true
-        send(ChannelClose(replyCode: 200), on: channel)
+        send(ChannelClose(replyCode: Self.replySuccess), on: channel)
         drop(channel)
     }
 
@@ -141,10 +144,10 @@ final class Relay {
         channel.commits = []
         channel.transactions?.lost()
         channel.transactions = nil
-        let gone = deliveries.filter { $0.channel === channel }
-        guard !gone.isEmpty else { return }
+        let droppedDeliveries = deliveries.filter { $0.channel === channel }
+        guard !droppedDeliveries.isEmpty else { return }
         deliveries.removeAll { $0.channel === channel }
-        for delivery in gone { node.store.release(delivery.entry.record) }
+        for delivery in droppedDeliveries { node.store.release(delivery.entry.record) }
         // The home needs more window to finish sending, even if the client is gone.
         if !isOver, deliveries.isEmpty { resume() }
     }
@@ -185,14 +188,8 @@ final class Relay {
         isSendScheduled = false
         if mayBeUncommitted { commitPendingSettlements() }
         while window.sendable > 0, !outbox.isEmpty {
-            let bytes = outbox.dequeue(min(window.sendable, Limits.relayPieceBytes), in: node) { [self] in
-                node.later(
-                    .control { [self] _ in
-                        outbox.fetched()
-                        noteSending()
-                        return true
-                    })
-            }
+            let limit = min(window.sendable, Limits.relayPieceBytes)
+            let bytes = outbox.dequeue(limit, in: node, ready: { [self] in resumeAfterChunkRead() })
             guard !bytes.isEmpty else { break }
             window.sent(bytes.count)
             relays.member.write(.relayBytes, number, to: home) {
@@ -212,6 +209,16 @@ final class Relay {
         if isHoldingReader, waitingBytes < Limits.relayWaitingBytes / 2, channels.count < Limits.relayChannels {
             resumeReading()
         }
+    }
+
+    /// Schedules sending to continue, because the chunk that the outbox waited for has been read from disk.
+    private func resumeAfterChunkRead() {
+        node.later(
+            .control { [self] _ in
+                outbox.fetched()
+                noteSending()
+                return true
+            })
     }
 
     private func resumeReading() {
@@ -289,47 +296,51 @@ final class Relay {
         // Move the bytes out of `inbox`, so that appending to them does not copy them.
         var buffer = inbox
         inbox = []
-        let used: Int
+        let consumedBytes: Int
         if buffer.isEmpty {
-            used = try receiveFrames(bytes)
-            buffer += bytes.dropFirst(used)
+            consumedBytes = try receiveFrames(bytes)
+            buffer += bytes.dropFirst(consumedBytes)
         } else {
             buffer += bytes
-            used = try buffer.withUnsafeBufferPointer { bytes throws(ClusterFrame.Failure) in
+            consumedBytes = try buffer.withUnsafeBufferPointer { bytes throws(ClusterFrame.Failure) in
                 try receiveFrames(UnsafeRawBufferPointer(bytes))
             }
-            buffer.removeFirst(used)
+            buffer.removeFirst(consumedBytes)
         }
         guard !isOver else { return }
         inbox = buffer
-        window.consume(used)
+        window.consume(consumedBytes)
         // Let the home send more only if no deliveries are left waiting for the client.
-        if !deliver() { grant() }
+        let areDeliveriesLeft = deliver()
+        if !areDeliveriesLeft { grant() }
     }
 
     /// Handles the complete frames, up to one that must wait; returns the number of bytes consumed.
     private func receiveFrames(_ bytes: UnsafeRawBufferPointer) throws(ClusterFrame.Failure) -> Int {
         isHeldUp = false
-        var used = 0
-        while used < bytes.count, !isOver {
+        var consumedBytes = 0
+        while consumedBytes < bytes.count, !isOver {
             let frame: ParsedFrame?
             do throws(FrameError) {
                 frame = try FrameParser.next(
-                    UnsafeRawBufferPointer(rebasing: bytes[used...]), maxFrameSize: Limits.frameMax)
+                    UnsafeRawBufferPointer(rebasing: bytes[consumedBytes...]), maxFrameSize: Limits.frameMax)
             } catch {
                 throw .malformed
             }
             guard let frame else { break }
             // Pending deliveries must reach the client first: with automatic acks, the home already counts them as
             // acknowledged.
-            if frame.endsConsumer, deliver() {
-                isHeldUp = true
-                break
+            if frame.endsConsumer {
+                let areDeliveriesLeft = deliver()
+                if areDeliveriesLeft {
+                    isHeldUp = true
+                    break
+                }
             }
-            used += frame.byteCount
+            consumedBytes += frame.byteCount
             try receive(frame)
         }
-        return used
+        return consumedBytes
     }
 
     private func grant() {
@@ -346,28 +357,28 @@ final class Relay {
     /// consumers.
     @discardableResult
     func deliver() -> Bool {
-        while let next = deliveries.first {
-            guard let client = next.channel.client.flatMap(node.channel), client.phase == .open,
-                !client.connection.isCloseAsked, !next.consumer.isCancelled,
+        while let delivery = deliveries.first {
+            guard let client = delivery.channel.client.flatMap(node.channel), client.phase == .open,
+                !client.connection.isCloseAsked, !delivery.consumer.isCancelled,
                 // With automatic acks, deliver even if the queue has moved or is deleted: the home has already dropped
                 // the message, so this is the only copy.
-                next.consumer.isAutomaticAck || isQueueStillAtHome(of: next.consumer)
+                delivery.consumer.isAutomaticAck || isQueueStillAtHome(of: delivery.consumer)
             else {
                 deliveries.removeFirst()
-                giveBack(next.entry, on: next.channel, isAutomaticAck: next.consumer.isAutomaticAck)
+                giveBack(delivery.entry, on: delivery.channel, isAutomaticAck: delivery.consumer.isAutomaticAck)
                 continue
             }
             guard client.canTakeDelivery(below: Limits.relayedBytesPerTick) else {
                 if isHomeGone {
                     deliveries.removeFirst()
-                    client.deliverLast(next.entry, to: next.consumer)
+                    client.deliverLast(delivery.entry, to: delivery.consumer)
                     continue
                 }
                 client.connection.noteStalled(self)
                 return true
             }
             deliveries.removeFirst()
-            client.deliver(next.entry, from: next.consumer.queue, to: next.consumer)
+            client.deliver(delivery.entry, from: delivery.consumer.queue, to: delivery.consumer)
         }
         return false
     }
@@ -381,7 +392,8 @@ final class Relay {
     /// Continues delivering. Called when the client's connection has room again, or the waiting deliveries were
     /// dropped.
     func resume() {
-        guard !deliver() else { return }
+        let areDeliveriesLeft = deliver()
+        if areDeliveriesLeft { return }
         // Grant more window even if nothing was delivered: the deliveries may have been dropped with their channel, and
         // the home is still waiting for the grant.
         guard isHeldUp else { return grant() }
@@ -416,7 +428,7 @@ final class Relay {
         // order-free: whether there is any
         guard !channels.values.contains(where: \.isKept) else { return }
         var writer = WireWriter()
-        writer.writeMethodFrame(ConnectionClose(replyCode: 200), channel: 0)
+        writer.writeMethodFrame(ConnectionClose(replyCode: Self.replySuccess), channel: 0)
         outbox.append(writer.bytes)
         noteSending()
     }
@@ -433,32 +445,39 @@ final class Relay {
         isOver = true
         relays.forget(self)
         connection?.relays[home] = nil
-        let ending = channels.values.sorted { $0.number < $1.number }
-        var unsent = outbox.discard(in: node)
+        let lostChannels = channels.values.sorted { $0.number < $1.number }
+        var unsentCount = outbox.discard(in: node)
         channels = [:]
         byClient = [:]
-        for channel in ending {
-            let subscribed = (Array(channel.consumers.values) + channel.attaching.values).sorted { $0.tag < $1.tag }
-            let question = channel.question
-            let unconfirmed = channel.allUnconfirmed()
-            channel.isClosing = true
-            let client = channel.client.flatMap(node.channel)
-            drop(channel)
-            unsent -= unconfirmed.count
-            if let client { nack(unconfirmed, on: client) }
-            for consumer in subscribed where !consumer.isCancelled {
-                if consumer.queue.keeps(consumer) {
-                    relays.attachLater(to: consumer.queue)
-                } else {
-                    client?.queueDeleted(under: consumer)
-                }
-            }
-            if let question { question.relayed.isDown(for: question) }
+        for channel in lostChannels {
+            let unconfirmedCount = abandon(channel)
+            unsentCount -= unconfirmedCount
         }
         // Count the unsent publishes that got no nack as dropped. An outbox loses nothing, because it sends its
         // transactions again.
-        if transactions == nil { node.statistics.messages.dropUnroutable &+= UInt64(max(0, unsent)) }
+        if transactions == nil { node.statistics.messages.dropUnroutable &+= UInt64(max(0, unsentCount)) }
         if isHoldingReader { resumeReading() }
+    }
+
+    /// Ends a channel whose home is gone: nacks its unconfirmed publishes, moves or cancels its consumers, and retries
+    /// or fails its open request. Returns the number of unconfirmed publishes.
+    private func abandon(_ channel: RelayChannel) -> Int {
+        let allConsumers = (Array(channel.consumers.values) + channel.attaching.values).sorted { $0.tag < $1.tag }
+        let question = channel.question
+        let unconfirmedPublishes = channel.allUnconfirmed()
+        channel.isClosing = true
+        let client = channel.client.flatMap(node.channel)
+        drop(channel)
+        if let client { nack(unconfirmedPublishes, on: client) }
+        for consumer in allConsumers where !consumer.isCancelled {
+            if consumer.queue.keeps(consumer) {
+                relays.attachLater(to: consumer.queue)
+            } else {
+                client?.queueDeleted(under: consumer)
+            }
+        }
+        if let question { question.relayed.isDown(for: question) }
+        return unconfirmedPublishes.count
     }
 
     private func nack(_ numbers: [UInt64], on client: Channel) {

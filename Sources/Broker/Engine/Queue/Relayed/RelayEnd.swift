@@ -67,11 +67,11 @@ final class RelayEnd: Transport {
             return relays.waitForMetadata(number)
         }
         isFeeding = true
-        let used = inbox.withUnsafeBytes { relays.node.receive($0, on: connection, now: relays.node.now) }
-        inbox.removeFirst(used)
+        let consumedBytes = inbox.withUnsafeBytes { relays.node.receive($0, on: connection, now: relays.node.now) }
+        inbox.removeFirst(consumedBytes)
         isFeeding = false
         hasStopped = !connection.wantsReading
-        window.consume(used)
+        window.consume(consumedBytes)
         if let count = window.grant() {
             relays.member.write(.relayWindow, number, to: peer) { $0.appendNumber(UInt64(count)) }
         }
@@ -124,8 +124,9 @@ final class RelayEnd: Transport {
                 $0 += bytes
             }
         }
-        if isFull != !outbox.isEmpty {
-            isFull.toggle()
+        let hasUnsentBytes = !outbox.isEmpty
+        if isFull != hasUnsentBytes {
+            isFull = hasUnsentBytes
             connection.transportIsWritable(!isFull)
         }
         if connection.isFinished, outbox.isEmpty, connection.outbound.count == 0 {

@@ -43,11 +43,11 @@ struct RelayOutbox: ~Copyable {
 
     mutating func append(_ frames: some Collection<UInt8>) {
         frameBytes += frames.count
-        guard case .frames(var last)? = items.last else { return items.append(.frames(Array(frames))) }
+        guard case .frames(var lastFrames)? = items.last else { return items.append(.frames(Array(frames))) }
         // Take the buffer out of `items` first, so that appending to it does not trigger copy-on-write.
         items[items.count - 1] = .frames([])
-        last += frames
-        items[items.count - 1] = .frames(last)
+        lastFrames += frames
+        items[items.count - 1] = .frames(lastFrames)
     }
 
     mutating func append(_ method: some MethodPayload, on channel: UInt16) {
@@ -70,15 +70,17 @@ struct RelayOutbox: ~Copyable {
     /// Removes and returns up to `limit` bytes. If a chunk of a body must first be read from disk, `ready` is called
     /// when that read completes.
     mutating func dequeue(_ limit: Int, in node: Node, ready: @escaping () -> Void) -> [UInt8] {
-        while staged.count - stagedUsed < limit, !isFetching, stage(in: node, ready: ready) {}
+        while staged.count - stagedUsed < limit, !isFetching {
+            guard stage(in: node, ready: ready) else { break }
+        }
         let count = min(limit, staged.count - stagedUsed)
-        let taken = Array(staged[stagedUsed..<stagedUsed + count])
+        let bytes = Array(staged[stagedUsed..<stagedUsed + count])
         stagedUsed += count
         if stagedUsed == staged.count {
             staged.removeAll(keepingCapacity: staged.count < Limits.idleOutboundBytes)
             stagedUsed = 0
         }
-        return taken
+        return bytes
     }
 
     /// Moves the next item, or a part of it, to `staged`. Returns false if there is no item, or if it must be read from

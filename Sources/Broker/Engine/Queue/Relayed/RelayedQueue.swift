@@ -37,11 +37,12 @@ final class RelayedQueue {
                 + "inaccessible")
     }
 
-    private func known(_ channel: Channel) -> (Relay, RelayChannel)? {
-        guard let relay = channel.connection.relays[home], let inner = relay.known(channel.reference),
-            !inner.isClosing
+    /// The relay to the home and its channel for a client's channel; nil if there is none or it is closing.
+    private func openRelayChannel(for channel: Channel) -> (relay: Relay, channel: RelayChannel)? {
+        guard let relay = channel.connection.relays[home], let relayChannel = relay.known(channel.reference),
+            !relayChannel.isClosing
         else { return nil }
-        return (relay, inner)
+        return (relay, relayChannel)
     }
 
     // MARK: Messages
@@ -64,21 +65,21 @@ final class RelayedQueue {
             channel.counters.dropUnroutable &+= 1
             return
         }
-        let inner = relay.channel(for: channel)
+        let relayChannel = relay.channel(for: channel)
         for queue in queues { relay.needs(queue) }
         // Confirm mode cannot be turned off, so every publish that the home will confirm has a number to record here.
         if let number {
-            inner.published(number)
+            relayChannel.published(number)
             if let recorder = node.recorder, recorder.isWatching {
-                let watched = recorder.watched(of: queues)
-                if !watched.isEmpty { inner.watch(number, to: watched) }
+                let watchedQueues = recorder.watched(of: queues)
+                if !watchedQueues.isEmpty { relayChannel.watch(number, to: watchedQueues) }
             }
         }
         node.store.memory.retain(record)
         relay.outbox.append(
-            record, bodyBytes: message.bodyBytes, for: queues.map(\.id), on: inner.number)
+            record, bodyBytes: message.bodyBytes, for: queues.map(\.id), on: relayChannel.number)
         relay.noteSending()
-        relay.noteUse(of: inner)
+        relay.noteUse(of: relayChannel)
     }
 
     /// Publishes a message that comes from the node itself. It gets a channel of its own, so that any confirm on that
@@ -88,10 +89,10 @@ final class RelayedQueue {
         guard let relay = relays?.relay(ofControlIn: queue.virtualHost.name, to: home),
             relay.channels.count < Limits.relayChannels
         else { return }
-        let inner = relay.openForControl()
-        publishing = inner
-        relay.send(ConfirmSelect(noWait: true), on: inner)
-        send(record, message, to: queues, on: inner, of: relay, kind: kind)
+        let relayChannel = relay.openForControl()
+        publishing = relayChannel
+        relay.send(ConfirmSelect(noWait: true), on: relayChannel)
+        send(record, message, to: queues, on: relayChannel, of: relay, kind: kind)
     }
 
     /// Sends a message without asking for a confirm; see `PublishOrigin.notice`.
@@ -103,25 +104,28 @@ final class RelayedQueue {
     }
 
     private func send(
-        _ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue], on inner: RelayChannel,
+        _ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue], on relayChannel: RelayChannel,
         of relay: Relay, kind: PublishKind = .ordinary
     ) {
         for queue in queues { relay.needs(queue) }
         node.store.memory.retain(record)
-        relay.outbox.append(record, bodyBytes: message.bodyBytes, for: queues.map(\.id), on: inner.number, kind: kind)
+        relay.outbox.append(
+            record, bodyBytes: message.bodyBytes, for: queues.map(\.id), on: relayChannel.number, kind: kind)
         relay.noteSending()
     }
 
     func commit(_ end: TransactionEnd, of channel: Channel) -> Bool {
-        guard let (relay, inner) = known(channel), inner.isUncommitted else { return false }
-        relay.commit(inner, for: end)
+        guard let (relay, relayChannel) = openRelayChannel(for: channel), relayChannel.isUncommitted else {
+            return false
+        }
+        relay.commit(relayChannel, for: end)
         return true
     }
 
     /// Answers a request of the control plane when the home has confirmed or refused the message that the node has just
     /// published. The request is never retried at a new leader, which may lack the message.
     func answerWhenPublished(_ request: UInt64) {
-        guard let inner = publishing.take() else {
+        guard let relayChannel = publishing.take() else {
             let failure = NodeAnswer.failed(downException)
             return node.later(
                 .control { node in
@@ -129,7 +133,7 @@ final class RelayedQueue {
                     return true
                 })
         }
-        inner.question = RelayChannel.Question(queue: queue, relayed: self, origin: .control(request))
+        relayChannel.question = RelayChannel.Question(queue: queue, relayed: self, origin: .control(request))
     }
 
     // MARK: Consumers
@@ -138,46 +142,50 @@ final class RelayedQueue {
     /// flight.
     func cancel(_ consumer: Consumer) -> Bool {
         // The consumer may be in `attaching`, if it is moving to this home and has not been accepted yet.
-        guard let (relay, inner) = known(consumer.channel),
-            inner.consumers[consumer.tag] === consumer || inner.attaching[consumer.tag] === consumer
+        guard let (relay, relayChannel) = openRelayChannel(for: consumer.channel),
+            relayChannel.consumers[consumer.tag] === consumer || relayChannel.attaching[consumer.tag] === consumer
         else { return false }
-        inner.question = RelayChannel.Question(
+        relayChannel.question = RelayChannel.Question(
             queue: queue, relayed: self, origin: .channel(consumer.channel.reference), cancelled: consumer.tag)
-        relay.send(BasicCancel(consumerTag: consumer.tag), on: inner)
+        relay.send(BasicCancel(consumerTag: consumer.tag), on: relayChannel)
         return true
     }
 
     func stopped(_ consumer: Consumer) {
-        guard let (relay, inner) = known(consumer.channel), inner.consumers[consumer.tag] === consumer else { return }
-        // Keep the consumer in `inner.consumers` until the home confirms, so that deliveries still in flight can be
-        // requeued.
-        relay.send(BasicCancel(consumerTag: consumer.tag), on: inner)
+        guard let (relay, relayChannel) = openRelayChannel(for: consumer.channel),
+            relayChannel.consumers[consumer.tag] === consumer
+        else { return }
+        // Keep the consumer in `relayChannel.consumers` until the home confirms, so that deliveries still in flight can
+        // be requeued.
+        relay.send(BasicCancel(consumerTag: consumer.tag), on: relayChannel)
     }
 
     /// Whether the home will report the end of a consumer. It does so after the consumer's last deliveries.
     func willTellEnd(of consumer: Consumer) -> Bool {
-        known(consumer.channel)?.1.consumers[consumer.tag] === consumer
+        openRelayChannel(for: consumer.channel)?.channel.consumers[consumer.tag] === consumer
     }
 
     /// Starts a consumer at this home again, after the queue has moved here or the link was lost.
     func attach(_ consumer: Consumer) {
         let client = consumer.channel
         guard client.phase == .open, let relay = relays?.relay(of: client.connection, to: home) else { return }
-        let inner = relay.channel(for: client)
-        guard inner.consumers[consumer.tag] == nil, inner.attaching[consumer.tag] == nil, !inner.isClosing else {
+        let relayChannel = relay.channel(for: client)
+        guard relayChannel.consumers[consumer.tag] == nil, relayChannel.attaching[consumer.tag] == nil,
+            !relayChannel.isClosing
+        else {
             return
         }
         relay.needs(queue)
-        inner.attaching[consumer.tag] = consumer
-        if consumer.prefetch != inner.prefetch {
-            inner.prefetch = consumer.prefetch
-            relay.send(BasicQos(prefetchCount: UInt16(clamping: consumer.prefetch)), on: inner)
+        relayChannel.attaching[consumer.tag] = consumer
+        if consumer.prefetch != relayChannel.prefetch {
+            relayChannel.prefetch = consumer.prefetch
+            relay.send(BasicQos(prefetchCount: UInt16(clamping: consumer.prefetch)), on: relayChannel)
         }
         relay.send(
             BasicConsume(
                 queue: queue.name, consumerTag: consumer.tag, noAck: consumer.isAutomaticAck,
                 exclusive: consumer.isExclusive, arguments: consumer.arguments),
-            on: inner)
+            on: relayChannel)
     }
 
     func resume(_ consumer: Consumer) { consumer.channel.connection.relays[home]?.resume() }
@@ -193,35 +201,38 @@ final class RelayedQueue {
             // The queue has moved to another node, and the node that sent this request does not know it yet.
             guard !client.connection.isRelay else { return .moved }
         }
-        let relay =
-            client.map { relays?.relay(of: $0.connection, to: home) }
-            ?? relays?.relay(ofControlIn: queue.virtualHost.name, to: home)
+        let relay: Relay?
+        if let client {
+            relay = relays?.relay(of: client.connection, to: home)
+        } else {
+            relay = relays?.relay(ofControlIn: queue.virtualHost.name, to: home)
+        }
         guard let relay else {
             guard hasSuccessor else { throw downException }
             askAgain(request, from: origin)
             return nil
         }
-        let inner = client.map(relay.channel) ?? relay.openForControl()
+        let relayChannel = client.map(relay.channel) ?? relay.openForControl()
         relay.needs(queue)
-        inner.question = RelayChannel.Question(queue: queue, relayed: self, origin: origin, request: request)
+        relayChannel.question = RelayChannel.Question(queue: queue, relayed: self, origin: origin, request: request)
         switch request {
-        case .declareQueue: relay.send(QueueDeclare(queue: queue.name, passive: true), on: inner)
+        case .declareQueue: relay.send(QueueDeclare(queue: queue.name, passive: true), on: relayChannel)
         case .deleteQueue(_, let ifUnused, let ifEmpty):
-            relay.send(QueueDelete(queue: queue.name, ifUnused: ifUnused, ifEmpty: ifEmpty), on: inner)
-        case .purgeQueue: relay.send(QueuePurge(queue: queue.name), on: inner)
-        case .get(_, let noAck): relay.send(BasicGet(queue: queue.name, noAck: noAck), on: inner)
+            relay.send(QueueDelete(queue: queue.name, ifUnused: ifUnused, ifEmpty: ifEmpty), on: relayChannel)
+        case .purgeQueue: relay.send(QueuePurge(queue: queue.name), on: relayChannel)
+        case .get(_, let noAck): relay.send(BasicGet(queue: queue.name, noAck: noAck), on: relayChannel)
         case .consume(_, var consume, let prefetch):
             guard let client else { return .done }
-            if prefetch != inner.prefetch {
-                inner.prefetch = prefetch
-                relay.send(BasicQos(prefetchCount: UInt16(clamping: prefetch)), on: inner)
+            if prefetch != relayChannel.prefetch {
+                relayChannel.prefetch = prefetch
+                relay.send(BasicQos(prefetchCount: UInt16(clamping: prefetch)), on: relayChannel)
             }
-            inner.question?.consumer = Consumer(consume, channel: client, queue: queue, prefetch: prefetch)
+            relayChannel.question?.consumer = Consumer(consume, channel: client, queue: queue, prefetch: prefetch)
             consume.noWait = false
             consume.queue = queue.name
-            relay.send(consume, on: inner)
+            relay.send(consume, on: relayChannel)
         case .declareExchange, .deleteExchange, .bind, .unbind, .cancel, .reap:
-            inner.question = nil
+            relayChannel.question = nil
             return .done
         }
         return nil
@@ -232,8 +243,9 @@ final class RelayedQueue {
     private var hasSuccessor: Bool {
         guard let mirrors = node.cluster?.mirrors, let mirroring = queue.mirroring else { return false }
         let now = node.now.nanoseconds
-        let before = now - min(now, Limits.proposalMilliseconds * 1_000_000)
-        return !mirrors.isDown(home, at: before) && mirrors.successor(in: mirroring, of: queue) != nil
+        let maxWaitNanoseconds = Limits.proposalMilliseconds * 1_000_000
+        let isDownTooLong = mirrors.isDown(home, at: now - min(now, maxWaitNanoseconds))
+        return !isDownTooLong && mirrors.successor(in: mirroring, of: queue) != nil
     }
 
     /// Retries a request at the current leader, once this node has applied the metadata up to an index.
@@ -255,7 +267,9 @@ final class RelayedQueue {
         if let request = question.request, hasMoved || hasSuccessor {
             return askAgain(request, from: question.origin)
         }
-        node.answer(question.origin, question.cancelled == nil ? .failed(downException) : .done)
+        // A `basic.cancel` succeeds, because the consumer has ended with its home.
+        let isCancel = question.cancelled != nil
+        node.answer(question.origin, isCancel ? .done : .failed(downException))
     }
 
     func heard(readyCount: Int) { self.readyCount = readyCount }

@@ -39,7 +39,7 @@ final class Relays {
 
     /// The relay of a connection to a home; nil while the home is down.
     func relay(of connection: Connection, to home: UInt32) -> Relay? {
-        if let known = connection.relays[home] { return known }
+        if let existingRelay = connection.relays[home] { return existingRelay }
         guard connection.phase == .open else { return nil }
         let client = RelayClient(
             virtualHost: connection.virtualHost.name, user: connection.user, peer: connection.peer,
@@ -52,7 +52,7 @@ final class Relays {
     /// The relay for requests of the control plane.
     func relay(ofControlIn host: String, to home: UInt32) -> Relay? {
         let name = "\(home) \(host)"
-        if let known = forControl[name].flatMap({ own[$0] }) { return known }
+        if let existingRelay = forControl[name].flatMap({ own[$0] }) { return existingRelay }
         let client = RelayClient(
             virtualHost: host, user: "", peer: "control of \(node.configuration.name)", local: "")
         let relay = open(to: home, owner: nil, for: client)
@@ -104,12 +104,19 @@ final class Relays {
             return
         }
         guard ends[number] == nil, let client = RelayClient(frame.payload) else { throw .malformed }
-        guard ends.count < Limits.maxRelays, node.isServing, node.store.failure == nil, !node.isShuttingDown,
-            member.isUp(peer),
-            // A relay for a node's transactions names queues of all virtual hosts.
-            let host = client.virtualHost.isEmpty
-                ? node.topology.defaultVirtualHost : node.topology.virtualHosts[client.virtualHost]
-        else { return member.write(.relayClosed, number, to: peer) { _ in } }
+        accept(number, for: client, from: peer)
+    }
+
+    /// Opens this node's end of a peer's relay, or tells the peer that the relay is closed if that is not possible.
+    private func accept(_ number: UInt64, for client: RelayClient, from peer: UInt32) {
+        let isOperational = node.isServing && node.store.failure == nil && !node.isShuttingDown
+        // A relay for a node's transactions names no virtual host, because it is used for the queues of all of them.
+        let host =
+            client.virtualHost.isEmpty
+            ? node.topology.defaultVirtualHost : node.topology.virtualHosts[client.virtualHost]
+        guard ends.count < Limits.maxRelays, isOperational, member.isUp(peer), let host else {
+            return member.write(.relayClosed, number, to: peer) { _ in }
+        }
         ends[number] = RelayEnd(
             number: number, peer: peer, connection: node.acceptRelay(for: client, in: host), in: self)
     }
@@ -157,11 +164,11 @@ final class Relays {
     /// Carries out the retries that `attachLater` scheduled, if they are due. Consumers whose leader is down stay
     /// subscribed: `Mirrors` attaches them when that leader is back or has been replaced.
     func attachConsumers() {
-        guard let due = attachAt, due <= node.now.nanoseconds else { return }
+        guard let deadline = attachAt, deadline <= node.now.nanoseconds else { return }
         attachAt = nil
-        let waiting = unattended.sorted { $0.key < $1.key }
+        let pendingQueues = unattended.sorted { $0.key < $1.key }
         unattended = [:]
-        for (id, index) in waiting {
+        for (id, index) in pendingQueues {
             guard let queue = node.queue(id: id), let relayed = queue.relayed else { continue }
             guard index <= node.topology.index else {
                 attachLater(to: queue, after: index)

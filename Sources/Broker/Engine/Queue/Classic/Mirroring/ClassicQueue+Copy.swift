@@ -15,8 +15,9 @@ extension ClassicQueue {
         }
         let expiry = node.store.expiry(ofWall: message.wallExpiry)
         var flags = UInt32(message.flags) & QueueEntry.persistent
-        let isKept = flags != 0 && queue.isDurable
-        if isKept {
+        let isPersistent = flags != 0
+        let mustJournal = isPersistent && queue.isDurable
+        if mustJournal {
             let name = MessageName(queue: queue.id, sequence: message.sequence)
             flags |= node.store.journal(mirrored: record, as: name, wallExpiry: message.wallExpiry)
         }
@@ -26,7 +27,7 @@ extension ClassicQueue {
         sorted.insert(entry)
         addBytes(of: entry)
         noteLate(entry)
-        return isKept
+        return mustJournal
     }
 
     /// Removes a message from the copy, because the leader has removed it.
@@ -51,15 +52,15 @@ extension ClassicQueue {
     }
 
     /// Removes all messages outside the ranges that the leader holds; returns the ranges that are missing here.
-    func keepOnly(_ held: [ClosedRange<UInt64>]) -> [ClosedRange<UInt64>] {
-        var ended: [UInt64] = []
+    func keepOnly(_ leaderRanges: [ClosedRange<UInt64>]) -> [ClosedRange<UInt64>] {
+        var obsoleteSequences: [UInt64] = []
         _ = sorted.visit(limit: .max) { entry in
-            if !held.hold(entry.sequence) { ended.append(entry.sequence) }
+            if !leaderRanges.hold(entry.sequence) { obsoleteSequences.append(entry.sequence) }
             return true
         }
-        for sequence in ended { endCopy(of: sequence) }
-        for range in held { hasSeen(range.upperBound) }
-        return held.subtracting(sorted.sequenceRuns)
+        for sequence in obsoleteSequences { endCopy(of: sequence) }
+        for range in leaderRanges { hasSeen(range.upperBound) }
+        return leaderRanges.subtracting(sorted.sequenceRuns)
     }
 
     /// Empties the copy. The record `begunAnew` cancels all earlier records of the queue, so that the same messages can
@@ -89,15 +90,15 @@ extension [ClosedRange<UInt64>] {
     /// These ranges without the others. Both lists must be in ascending order.
     func subtracting(_ others: [ClosedRange<UInt64>]) -> [ClosedRange<UInt64>] {
         var result: [ClosedRange<UInt64>] = []
-        var place = 0
+        var firstOverlap = 0
         for range in self {
             var start = range.lowerBound
-            while place < others.count, others[place].upperBound < start { place += 1 }
-            var next = place
-            while next < others.count, others[next].lowerBound <= range.upperBound {
-                if others[next].lowerBound > start { result.append(start...others[next].lowerBound - 1) }
-                start = Swift.max(start, others[next].upperBound + 1)
-                next += 1
+            while firstOverlap < others.count, others[firstOverlap].upperBound < start { firstOverlap += 1 }
+            var index = firstOverlap
+            while index < others.count, others[index].lowerBound <= range.upperBound {
+                if others[index].lowerBound > start { result.append(start...others[index].lowerBound - 1) }
+                start = Swift.max(start, others[index].upperBound + 1)
+                index += 1
             }
             if start <= range.upperBound { result.append(start...range.upperBound) }
         }

@@ -12,8 +12,12 @@ final class Mirror {
         let operation: UInt64
         let record: RecordPosition
         let shape: MessageRecord.Shape
-        var next = 0
+        var nextChunk = 0
     }
+
+    /// The encoded sizes of a sequence and of a range of sequences.
+    private static let sequenceBytes = 8
+    private static let rangeBytes = 16
 
     /// This mirror's copy of the queue. It is unowned and must not be used after `end`, when the queue may be gone.
     private unowned let copy: ClassicQueue
@@ -81,12 +85,12 @@ final class Mirror {
         lastApplied = begin.operation
         lastSafe = 0
         pendingWrites = 0
-        if let held = begin.held {
-            let missing = copy.keepOnly(held)
+        if let leaderRanges = begin.held {
+            let missingRanges = copy.keepOnly(leaderRanges)
             hasWritten = true
             mirrors.member.write(.mirrorMissing, copy.queue.id, to: leader) {
                 header.encode(into: &$0)
-                MirrorRanges.encode(missing, into: &$0)
+                MirrorRanges.encode(missingRanges, into: &$0)
             }
         } else {
             copy.beginCopyAnew()
@@ -106,11 +110,15 @@ final class Mirror {
         case .message: return try receiveMessage(&reader, operation)
         case .chunk: return try receiveChunk(&reader)
         case .ended:
-            guard let count = reader.uint32(), var sequences = reader.bytes(8 * Int(count)).map({ ByteReader($0) })
-            else { throw .malformed }
+            guard let count = reader.uint32(), let bytes = reader.bytes(Self.sequenceBytes * Int(count)) else {
+                throw .malformed
+            }
+            var sequences = ByteReader(bytes)
             while let sequence = sequences.uint64() { copy.endCopy(of: sequence) }
         case .endedRange:
-            guard let range = reader.bytes(16).flatMap(MirrorRanges.decode)?.first else { throw .malformed }
+            guard let range = reader.bytes(Self.rangeBytes).flatMap(MirrorRanges.decode)?.first else {
+                throw .malformed
+            }
             copy.endCopies(in: range)
         case .delivered:
             guard let sequence = reader.uint64() else { throw .malformed }
@@ -130,22 +138,24 @@ final class Mirror {
     private func receiveChunk(_ reader: inout ByteReader) throws(ClusterFrame.Failure) {
         guard var assembly = self.assembly, let count = reader.uint32().map({ Int($0) }),
             let start = reader.bytes(count)?.baseAddress,
-            count == MessageRecord.chunkBytes(assembly.next, of: assembly.shape.bodyBytes)
+            count == MessageRecord.chunkBytes(assembly.nextChunk, of: assembly.shape.bodyBytes)
         else { throw .malformed }
         let memory = node.store.memory.allocate(count)
         node.store.memory.bytes(of: memory).copyMemory(from: start, byteCount: count)
         MessageRecord.setChunk(
-            assembly.next, to: MessageRecord.Chunk(memory: memory), of: node.store.memory.bytes(of: assembly.record),
+            assembly.nextChunk, to: MessageRecord.Chunk(memory: memory),
+            of: node.store.memory.bytes(of: assembly.record),
             assembly.shape)
-        assembly.next += 1
+        assembly.nextChunk += 1
         self.assembly = assembly
-        guard assembly.next == assembly.shape.chunkCount else { return }
+        guard assembly.nextChunk == assembly.shape.chunkCount else { return }
         self.assembly = nil
         finish(assembly)
     }
 
     private func finish(_ assembly: Assembly) {
-        if copy.addCopy(assembly.record, assembly.shape, assembly.message) { hasWritten = true }
+        let wasJournaled = copy.addCopy(assembly.record, assembly.shape, assembly.message)
+        if wasJournaled { hasWritten = true }
         lastApplied = max(lastApplied, assembly.operation)
     }
 
@@ -176,6 +186,7 @@ final class Mirror {
 
     func sendAcknowledgement() {
         isAcknowledgementScheduled = false
+        // `end` resets the epoch to 0.
         guard header.epoch > 0, !copy.queue.isDeleted else { return }
         mirrors.member.write(.mirrorAcknowledged, copy.queue.id, to: leader) {
             header.encode(into: &$0)

@@ -1,6 +1,9 @@
 internal import WarrenBasics
 internal import WarrenJournal
 
+/// All valid sequences are below this number.
+private let sequenceLimit: UInt64 = 1 << 62
+
 /// The header of all frames between the leader of a mirrored queue and its mirrors. Numbers are little-endian. A frame's
 /// group is the queue's id.
 ///
@@ -79,9 +82,10 @@ enum MirrorRanges {
         var reader = ByteReader(payload)
         var ranges: [ClosedRange<UInt64>] = []
         while reader.remaining > 0 {
-            guard let first = reader.uint64(), let last = reader.uint64(), first <= last,
-                last >> 62 == 0, ranges.last.map({ $0.upperBound < first }) ?? true
-            else { return nil }
+            guard let first = reader.uint64(), let last = reader.uint64(), first <= last, last < sequenceLimit else {
+                return nil
+            }
+            if let previousRange = ranges.last, first <= previousRange.upperBound { return nil }
             ranges.append(first...last)
         }
         return ranges
@@ -142,7 +146,7 @@ enum MirrorOperation {
 extension MirrorOperation.Message {
     /// Nil if the bytes are malformed.
     init?(from reader: inout ByteReader) {
-        guard let sequence = reader.uint64(), sequence >> 62 == 0, let wallExpiry = reader.uint64(),
+        guard let sequence = reader.uint64(), sequence < sequenceLimit, let wallExpiry = reader.uint64(),
             let flags = reader.uint8(), let size = reader.uint32()
         else { return nil }
         self.init(sequence: sequence, wallExpiry: wallExpiry, flags: flags, size: Int(size))

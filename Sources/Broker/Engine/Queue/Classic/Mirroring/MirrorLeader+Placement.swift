@@ -13,14 +13,15 @@ extension MirrorLeader {
             else { continue }
             if hasCaughtUp(session) { kinds.append(.synchronised(mirror)) }
         }
-        if let next = mirrors.better(than: mirroring.leader.node, of: queue, mirroring) {
-            kinds.append(.promoted(next))
+        if let betterLeader = mirrors.better(than: mirroring.leader.node, of: queue, mirroring) {
+            kinds.append(.promoted(betterLeader))
         }
-        let placed = mirrors.placement(of: queue, mirroring)
-        for home in mirroring.mirrors where !placed.contains(home.node) && !kinds.contains(.lost(home.node)) {
+        let wantedNodes = mirrors.placement(of: queue, mirroring)
+        // Remove the mirrors that the policy no longer wants, and add those that it wants but the queue lacks.
+        for home in mirroring.mirrors where !wantedNodes.contains(home.node) && !kinds.contains(.lost(home.node)) {
             kinds.append(.lost(home.node))
         }
-        for node in placed where !mirroring.isMirror(node) {
+        for node in wantedNodes where !mirroring.isMirror(node) {
             if let home = mirrors.upHome(node) { kinds.append(.added(home)) }
         }
         return kinds.map { MirrorChange(queue: queue.id, epoch: epoch, kind: $0) }

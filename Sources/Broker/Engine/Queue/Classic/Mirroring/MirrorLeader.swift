@@ -56,11 +56,12 @@ final class MirrorLeader {
     private var failedInSync: [UInt32] = []
     /// Mirrors that did not answer while a large backlog built up for them. No operations are queued for them until
     /// they answer.
-    private var silent: [UInt32] = []
+    private var silentMirrors: [UInt32] = []
     private(set) var lastOperation: UInt64 = 0
     private var waiting = Deque<Waiting>()
-    /// Transactions that are not yet durable on this node, and the first operation that may belong to each.
-    private var open: [(end: TransactionEnd, operation: UInt64)] = []
+    /// Transactions that are not yet durable on this node, oldest first, and the first operation that may belong to
+    /// each.
+    private var openTransactions: [(end: TransactionEnd, operation: UInt64)] = []
     /// The last operation whose waiters have been notified.
     private var lastReleased: UInt64 = 0
     /// Messages that have left the queue since operations were last sent.
@@ -97,19 +98,19 @@ final class MirrorLeader {
     /// Called when a mirror's copy has been compared with the leader's, or the mirror is gone. Deliveries start once
     /// the missing messages of all mirrors in sync have been queued for sending.
     private func mirrorCompared() {
-        guard case .comparing = phase, !sessions.contains(where: { $0.isCounted && $0.phase != .streaming }) else {
-            return
-        }
+        guard case .comparing = phase else { return }
+        let isAnyMirrorPending = sessions.contains { $0.isCounted && $0.phase != .streaming }
+        guard !isAnyMirrorPending else { return }
         phase = .delivering
         classic.resumeDeliveries()
     }
 
     /// Starts to send a new mirror the messages from before it joined. Only one mirror is synchronised at a time.
     func beginSync() {
-        guard case .delivering = phase, queue.pendingGets == 0,
-            let session = sessions.first(where: {
-                $0.phase == .streaming && $0.hasAnswered && $0.isBehind && !$0.isCounted
-            })
+        func needsSync(_ session: MirrorSession) -> Bool {
+            session.phase == .streaming && session.hasAnswered && session.isBehind && !session.isCounted
+        }
+        guard case .delivering = phase, queue.pendingGets == 0, let session = sessions.first(where: needsSync)
         else { return }
         phase = .synchronising(MirrorSync(session, of: self, in: node))
         continueSync()
@@ -117,7 +118,8 @@ final class MirrorLeader {
 
     /// Continues the synchronisation, and ends it once the mirror has everything.
     func continueSync() {
-        guard sync?.proceed() == true, let session = sync?.session else { return }
+        let isComplete = sync?.proceed() == true
+        guard isComplete, let session = sync?.session else { return }
         session.predating = 0
         mirrors.review()
         endSync()
@@ -139,12 +141,12 @@ final class MirrorLeader {
     func end(isDone: Bool) {
         sync?.end()
         phase = .ended(isDone: isDone)
-        open = []
+        openTransactions = []
         for session in sessions { session.end(in: node) }
         sessions = []
-        let waiting = waiting
-        self.waiting.removeAll()
-        for entry in waiting { notify(entry.waiter, isDone: isDone) }
+        let formerWaiters = waiting
+        waiting.removeAll()
+        for entry in formerWaiters { notify(entry.waiter, isDone: isDone) }
     }
 
     // MARK: Sessions
@@ -167,10 +169,12 @@ final class MirrorLeader {
         session.silentSince = mirrors.member.heartbeats
         let begin: MirrorBegin
         if session.isCounted {
+            // A mirror in sync keeps its messages, and reports which of the leader's messages it lacks.
             session.phase = .comparing
             let held = if case .comparing(let held) = phase { held } else { [ClosedRange<UInt64>]() }
             begin = MirrorBegin(operation: 0, deliveredUpTo: classic.deliveredUpTo, held: held)
         } else {
+            // A new mirror starts empty, and is sent only the operations from now on.
             session.phase = .streaming
             session.predating = classic.heldCount
             session.predatesThrough = classic.lastArrival
@@ -203,18 +207,18 @@ final class MirrorLeader {
         }
         failed.removeAll { !mirroring.isMirror($0) }
         failedInSync.removeAll { !mirroring.isMirror($0) }
-        silent.removeAll { !mirroring.isMirror($0) }
+        silentMirrors.removeAll { !mirroring.isMirror($0) }
         for home in mirroring.inSync { session(home.node)?.isCounted = true }
         openMissing()
         release()
         mirrorCompared()
     }
 
+    /// Opens a session with each unsynchronised mirror that is up and has none, unless it has failed or is silent.
     private func openMissing() {
-        for mirror in mirroring?.unsynchronised ?? []
-        where session(mirror.node) == nil && !failed.contains(mirror.node) && !silent.contains(mirror.node)
-            && mirrors.member.isUp(mirror.node)
-        {
+        for mirror in mirroring?.unsynchronised ?? [] where session(mirror.node) == nil {
+            guard !failed.contains(mirror.node), !silentMirrors.contains(mirror.node), mirrors.member.isUp(mirror.node)
+            else { continue }
             open(mirror.node, isCounted: false)
         }
     }
@@ -225,7 +229,7 @@ final class MirrorLeader {
     }
 
     func peerDown(_ peer: UInt32) {
-        silent.removeAll { $0 == peer }
+        silentMirrors.removeAll { $0 == peer }
         guard let session = session(peer) else { return }
         close(session)
         failed.append(peer)
@@ -271,6 +275,7 @@ final class MirrorLeader {
     /// Called when the message just passed to `ended` has been dead-lettered. The mirrors keep the message until its
     /// dead letter is safely stored. The caller must have retained the record of `letter`.
     func deadLettered(_ entry: QueueEntry, as letter: Publish) {
+        // Undo the removal that `ended` has just recorded.
         if ended.last == entry.sequence { ended.removeLast() }
         node.committing?.awaitMirroredDeadLetter()
         node.store.whenDurable(
@@ -335,18 +340,18 @@ final class MirrorLeader {
     ///
     /// - Returns: Whether this is the transaction's first change in the queue.
     func holdBack(for end: TransactionEnd) -> Bool {
-        guard !hasEnded, !open.contains(where: { $0.end === end }) else { return false }
+        guard !hasEnded, !openTransactions.contains(where: { $0.end === end }) else { return false }
         flushEnded()
-        open.append((end, lastOperation + 1))
+        openTransactions.append((end, lastOperation + 1))
         return true
     }
 
     /// Whether operations are held back from the mirrors because a transaction is not durable yet.
-    var isHoldingBackMirrors: Bool { !open.isEmpty }
+    var isHoldingBackMirrors: Bool { !openTransactions.isEmpty }
 
     /// Stops holding back operations for a transaction, which is now durable.
     func letGo(_ end: TransactionEnd) {
-        open.removeAll { $0.end === end }
+        openTransactions.removeAll { $0.end === end }
         noteSending()
         mirrors.review()
     }
@@ -356,31 +361,38 @@ final class MirrorLeader {
         isSendScheduled = false
         if sync?.hasReturned == true { continueSync() }
         flushEnded()
-        // Send nothing from the oldest open transaction onwards. `open` is sorted by operation, so that is its first
-        // element.
-        let limit = open.first?.operation ?? .max
-        for session in sessions {
-            var frames = Limits.mirrorFramesPerTick
-            while session.maySend(below: limit), frames > 0 {
-                frames -= 1
-                mirrors.member.write(.mirrorOperations, queue.id, to: session.node) { [self] in
-                    header(session).encode(into: &$0)
-                    session.write(below: limit, into: &$0, in: node) { [self] in
+        // Send nothing from the oldest open transaction onwards.
+        let limit = openTransactions.first?.operation ?? .max
+        for session in sessions { sendOperations(below: limit, to: session) }
+        closeSilentSessions()
+    }
+
+    /// Sends one mirror up to a tick's worth of frames, and schedules the rest for the next tick.
+    private func sendOperations(below limit: UInt64, to session: MirrorSession) {
+        var remainingFrames = Limits.mirrorFramesPerTick
+        while session.maySend(below: limit), remainingFrames > 0 {
+            remainingFrames -= 1
+            mirrors.member.write(.mirrorOperations, queue.id, to: session.node) { [self] bytes in
+                header(session).encode(into: &bytes)
+                session.write(
+                    below: limit, into: &bytes, in: node,
+                    ready: { [self] in
                         session.chunkIsThere()
                         noteSending()
-                    }
-                }
+                    })
             }
-            if session.maySend(below: limit) { noteSending() }
         }
-        // Close the session of a new mirror that is far behind and has never answered. Its backlog would block
-        // publishers, and it may not learn for a long time that it is a mirror.
-        for session in sessions
-        where !session.hasAnswered && !session.knowsItsRole && !session.isCounted
-            && session.backlog > Limits.mirrorBacklogBytes
-        {
+        if session.maySend(below: limit) { noteSending() }
+    }
+
+    /// Closes the session of each new mirror that is far behind and has never answered. Its backlog would block
+    /// publishers, and it may not learn for a long time that it is a mirror.
+    private func closeSilentSessions() {
+        for session in sessions where !session.isCounted {
+            let hasNeverAnswered = !session.hasAnswered && !session.knowsItsRole
+            guard hasNeverAnswered, session.backlog > Limits.mirrorBacklogBytes else { continue }
             close(session)
-            silent.append(session.node)
+            silentMirrors.append(session.node)
         }
     }
 
@@ -398,8 +410,8 @@ final class MirrorLeader {
 
     func receive(_ frame: ClusterFrame, _ header: MirrorHeader, from peer: UInt32) throws(ClusterFrame.Failure) {
         // A silent mirror has answered at last. Its old session was closed, so open a new one.
-        if let place = silent.firstIndex(of: peer) {
-            silent.remove(at: place)
+        if let place = silentMirrors.firstIndex(of: peer) {
+            silentMirrors.remove(at: place)
             openMissing()
             session(peer)?.knowsItsRole = true
             return
@@ -408,58 +420,62 @@ final class MirrorLeader {
         session.silentSince = nil
         let payload = frame.payload.dropFirst(MirrorHeader.byteCount)
         if frame.kind == .mirrorAcknowledged {
-            let isFirst = !session.hasAnswered
+            let isFirstAnswer = !session.hasAnswered
             guard let operation = payload.firstNumber, session.acknowledge(operation, through: lastOperation) else {
                 throw .malformed
             }
             noteSending()
             release()
-            if isFirst || session.joinsAt != nil, mirroring?.isInSync(peer) == false { mirrors.review() }
+            // A new mirror may now be ready to be synchronised, or to be listed as in sync.
+            let mayHaveAdvanced = isFirstAnswer || session.joinsAt != nil
+            if mayHaveAdvanced, mirroring?.isInSync(peer) == false { mirrors.review() }
             if sync?.session === session { continueSync() }
             return
         }
         // Any other reply lists the messages that the mirror lacks.
-        guard session.phase == .comparing, let missing = MirrorRanges.decode(payload) else { throw .malformed }
+        guard session.phase == .comparing, let missingRanges = MirrorRanges.decode(payload) else { throw .malformed }
         session.phase = .fetching
-        copy(missing.flatMap { classic.entries(in: $0) }, to: session)
+        copy(missingRanges.flatMap { classic.entries(in: $0) }, to: session)
     }
 
     /// Sends a mirror the messages that it lacks, followed by the later operations. Messages that are only on disk are
     /// read back first.
     ///
-    /// - Parameter warm: Messages in memory, each held by one reference: the queue may drop or move them while others are
-    ///   read.
-    private func copy(_ entries: [QueueEntry], after warm: [QueueEntry] = [], to session: MirrorSession) {
-        var warm = warm
+    /// - Parameter warmEntries: The messages that are in memory so far. Their records are retained, because the queue
+    ///   may drop or move them while the other messages are being read.
+    private func copy(_ entries: [QueueEntry], after warmEntries: [QueueEntry] = [], to session: MirrorSession) {
+        var warmEntries = warmEntries
         for entry in entries where !entry.isCold {
             node.store.memory.retain(entry.record)
-            warm.append(entry)
+            warmEntries.append(entry)
         }
-        let cold = entries.filter(\.isCold)
-        guard !cold.isEmpty else { return stream(warm, to: session) }
-        classic.fetch(cold) { [self, warm] fetch in
-            var warm = warm
-            var toRetry: [QueueEntry] = []
-            for (place, requested) in cold.enumerated() {
+        let coldEntries = entries.filter(\.isCold)
+        guard !coldEntries.isEmpty else { return stream(warmEntries, to: session) }
+        classic.fetch(coldEntries) { [self, warmEntries] fetch in
+            var warmEntries = warmEntries
+            var entriesToRetry: [QueueEntry] = []
+            for (place, requestedEntry) in coldEntries.enumerated() {
                 // The message may have been removed meanwhile, and its journal record with it.
-                guard !queue.isDeleted, let entry = classic.entry(requested.sequence) else { continue }
-                if !entry.isCold || entry.location != requested.location {
+                guard !queue.isDeleted, let entry = classic.entry(requestedEntry.sequence) else { continue }
+                if !entry.isCold || entry.location != requestedEntry.location {
                     // The queue has read it back, or compaction has moved it.
-                    toRetry.append(entry)
-                } else if let read = classic.warmed(entry, from: fetch, place) {
-                    warm.append(read)
+                    entriesToRetry.append(entry)
+                } else if let warmEntry = classic.warmed(entry, from: fetch, place) {
+                    warmEntries.append(warmEntry)
                 }
             }
-            copy(toRetry, after: warm, to: session)
+            copy(entriesToRetry, after: warmEntries, to: session)
         }
     }
 
-    private func stream(_ warm: [QueueEntry], to session: MirrorSession) {
+    /// Queues the messages that a mirror lacks ahead of all other operations, and starts sending. If the session has
+    /// ended meanwhile, releases the messages instead.
+    private func stream(_ warmEntries: [QueueEntry], to session: MirrorSession) {
         guard session.phase == .fetching, self.session(session.node) === session else {
-            for entry in warm { node.store.release(entry.record) }
+            for entry in warmEntries { node.store.release(entry.record) }
             return
         }
-        session.prepend(warm.map { (content: content(of: $0), byteCount: Int($0.bodyBytes)) }, as: 0)
+        session.prepend(warmEntries.map { (content: content(of: $0), byteCount: Int($0.bodyBytes)) }, as: 0)
         session.phase = .streaming
         noteSending()
         mirrorCompared()
@@ -486,13 +502,16 @@ final class MirrorLeader {
 
     /// Notifies the waiters whose operations all mirrors in sync have acknowledged.
     private func release() {
-        var limit = lastOperation
+        var acknowledgedByAll = lastOperation
         for home in mirroring?.inSync ?? [] {
-            limit = min(limit, session(home.node)?.acknowledged ?? lastReleased)
+            acknowledgedByAll = min(acknowledgedByAll, session(home.node)?.acknowledged ?? lastReleased)
         }
-        for session in sessions where session.isCounted { limit = min(limit, session.acknowledged) }
-        if !failedInSync.isEmpty { limit = lastReleased }
-        lastReleased = max(lastReleased, limit)
+        for session in sessions where session.isCounted {
+            acknowledgedByAll = min(acknowledgedByAll, session.acknowledged)
+        }
+        // A failed mirror could still become the leader, so release nothing new until the metadata has removed it.
+        if !failedInSync.isEmpty { acknowledgedByAll = lastReleased }
+        lastReleased = max(lastReleased, acknowledgedByAll)
         while let first = waiting.first, first.operation <= lastReleased {
             waiting.removeFirst()
             notify(first.waiter, isDone: true)

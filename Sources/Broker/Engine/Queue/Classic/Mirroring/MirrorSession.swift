@@ -91,10 +91,10 @@ final class MirrorSession {
         }
     }
 
-    /// Records that the mirror has acknowledged everything up to `operation`. Returns false if that is beyond `last`,
-    /// the leader's latest operation.
-    func acknowledge(_ operation: UInt64, through last: UInt64) -> Bool {
-        guard operation <= last else { return false }
+    /// Records that the mirror has acknowledged everything up to `operation`. Returns false if that is beyond the
+    /// leader's latest operation.
+    func acknowledge(_ operation: UInt64, through latestOperation: UInt64) -> Bool {
+        guard operation <= latestOperation else { return false }
         hasAnswered = true
         acknowledged = max(acknowledged, operation)
         while let first = inFlight.first, first.operation <= operation {
@@ -104,12 +104,13 @@ final class MirrorSession {
         return true
     }
 
-    /// Counts all operations that have been sent as acknowledged; `last` is the leader's last one.
-    func acknowledgeSent(through last: UInt64) {
+    /// Counts all operations that have been sent as acknowledged.
+    func acknowledgeSent(through latestOperation: UInt64) {
         guard phase == .streaming else { return }
         // Everything before the first unsent item has been sent. `max` prevents an underflow, because messages that the
         // mirror lacked at the start of the session have operation number 0.
-        acknowledged = max(acknowledged, items.first.map { max($0.operation, 1) - 1 } ?? last)
+        let lastSentOperation = items.first.map { max($0.operation, 1) - 1 } ?? latestOperation
+        acknowledged = max(acknowledged, lastSentOperation)
     }
 
     /// Bytes that the mirror has not acknowledged.
@@ -128,16 +129,14 @@ final class MirrorSession {
     func write(below limit: UInt64, into bytes: inout [UInt8], in node: Node, ready: @escaping () -> Void) {
         let start = bytes.count
         while bytes.count - start < Limits.relayPieceBytes, let item = items.first, item.operation < limit {
-            let before = bytes.count
-            guard write(item, into: &bytes, in: node, ready: ready) else {
-                inFlightBytes += bytes.count - before
-                inFlight.append((item.operation, bytes.count - before))
-                return
-            }
+            let itemStart = bytes.count
+            let isComplete = write(item, into: &bytes, in: node, ready: ready)
+            let writtenBytes = bytes.count - itemStart
+            inFlightBytes += writtenBytes
+            inFlight.append((item.operation, writtenBytes))
+            guard isComplete else { return }
             items.removeFirst()
             waitingBytes -= item.byteCount
-            inFlightBytes += bytes.count - before
-            inFlight.append((item.operation, bytes.count - before))
         }
     }
 

@@ -11,16 +11,16 @@ final class MirrorSync {
     private let classic: ClassicQueue
     private let node: Node
     /// The sequences of the messages that have been sent to the mirror and are still in the queue.
-    private var copied: Set<UInt64> = []
+    private var copiedSequences: Set<UInt64> = []
     /// The sequences of deliveries that clients settled before the sync had sent all unacknowledged messages, so that
     /// it skips them. Requeued messages are included, because they are either sent as ready messages or have been
     /// purged.
-    private var settled: Set<UInt64> = []
+    private var settledSequences: Set<UInt64> = []
     private var scannedUpTo: UInt64 = 0
     private var isReading = false
     private var hasSentReady = false
     /// Requeued messages that are only on disk, and still to be sent.
-    private var requeued: [QueueEntry] = []
+    private var requeuedEntries: [QueueEntry] = []
     private var hasSentUnacked = false
     /// How often the unacknowledged messages were read again because compaction had moved some.
     private var readAttempts = 0
@@ -44,26 +44,22 @@ final class MirrorSync {
     /// Sends as many messages as the mirror's window allows. Returns whether the mirror has acknowledged all messages.
     func proceed() -> Bool {
         guard !isOver, !isReading else { return false }
-        while !requeued.isEmpty, session.backlog < Limits.mirrorWindowBytes {
-            let part = Array(requeued.suffix(node.slice(Limits.mirrorCopiedPerSlice)))
-            requeued.removeLast(part.count)
-            read(part.compactMap { classic.entry($0.sequence) }, isMissingAFailure: true) { [self] in
-                classic.entry($0.sequence)
-            }
+        while !requeuedEntries.isEmpty, session.backlog < Limits.mirrorWindowBytes {
+            let part = Array(requeuedEntries.suffix(node.slice(Limits.mirrorCopiedPerSlice)))
+            requeuedEntries.removeLast(part.count)
+            sendReady(part.compactMap { classic.entry($0.sequence) })
             if isReading { return false }
         }
         while !hasSentReady, session.backlog < Limits.mirrorWindowBytes {
             let entries = classic.readyEntries(
                 after: scannedUpTo, through: classic.highestSequence(ofArrival: session.predatesThrough),
                 limit: node.slice(Limits.mirrorCopiedPerSlice))
-            guard let last = entries.last else {
+            guard let lastEntry = entries.last else {
                 hasSentReady = true
                 break
             }
-            scannedUpTo = last.sequence
-            read(entries.filter { $0.arrival <= session.predatesThrough }, isMissingAFailure: true) { [self] entry in
-                classic.entry(entry.sequence)
-            }
+            scannedUpTo = lastEntry.sequence
+            sendReady(entries.filter { $0.arrival <= session.predatesThrough })
             if isReading { return false }
         }
         if hasSentReady, !hasSentUnacked {
@@ -73,33 +69,40 @@ final class MirrorSync {
         if let lastOperation { return session.acknowledged >= lastOperation }
         // A closed channel requeues its deliveries over several ticks, so wait until every message from before the
         // mirror joined has been sent.
-        if hasSentUnacked, requeued.isEmpty, copied.count >= session.predating { lastOperation = leader.mark() }
+        if hasSentUnacked, requeuedEntries.isEmpty, copiedSequences.count >= session.predating {
+            lastOperation = leader.mark()
+        }
         return false
+    }
+
+    /// Sends messages that are waiting in the queue. Sets `isReading` if some must be read back first.
+    private func sendReady(_ entries: [QueueEntry]) {
+        read(entries, isMissingAFailure: true, currentEntry: { [self] entry in classic.entry(entry.sequence) })
     }
 
     /// Sends the messages that clients hold, and those that wait to be dead-lettered.
     private func sendUnacked() {
         isReading = true
-        var cold: [QueueEntry] = []
+        var coldEntries: [QueueEntry] = []
         // Visiting the deliveries takes several ticks. A message that is in memory is sent at once, because it may be
         // moved or removed before the visit ends.
         func sendOrCollect(_ entry: QueueEntry) {
-            if entry.isCold { cold.append(entry) } else { copy(entry) }
+            if entry.isCold { coldEntries.append(entry) } else { copy(entry) }
         }
         _ = classic.rejected.visit(limit: .max) { entry in
             sendOrCollect(entry)
             return true
         }
         node.visitUnacked(
-            { [self] _, entry, other, _, _ in
-                if other === queue, !queue.isStale(entry), !entry.isRelayed { sendOrCollect(entry) }
+            { [self] _, entry, entryQueue, _, _ in
+                if entryQueue === queue, !queue.isStale(entry), !entry.isRelayed { sendOrCollect(entry) }
                 return nil
             },
             finished: { [self] _ in
                 isReading = false
                 guard !isOver else { return }
-                cold.removeAll { $0.arrival > session.predatesThrough || settled.contains($0.sequence) }
-                readUnacked(cold)
+                coldEntries.removeAll { $0.arrival > session.predatesThrough || settledSequences.contains($0.sequence) }
+                readUnacked(coldEntries)
             })
     }
 
@@ -107,13 +110,14 @@ final class MirrorSync {
         readAttempts += 1
         read(
             entries, isMissingAFailure: readAttempts >= Self.maxReadAttempts,
-            { [self] entry in settled.contains(entry.sequence) ? nil : entry }
+            currentEntry: { [self] entry in settledSequences.contains(entry.sequence) ? nil : entry }
         ) { [self] foundAll in
             // If compaction has moved some of the messages, they are read again.
             guard foundAll || readAttempts >= Self.maxReadAttempts else { return }
             hasSentUnacked = true
-            settled = []
+            settledSequences = []
         }
+        // If nothing had to be read back, the completion handler above is not called.
         if !isReading {
             hasSentUnacked = true
             leader.continueSync()
@@ -124,37 +128,39 @@ final class MirrorSync {
     ///
     /// - Parameters:
     ///   - isMissingAFailure: Whether a message that is missing at its location means a failure of the disk.
-    ///   - current: Returns a message's current entry; nil if the message has been removed, and perhaps its journal
-    ///     record with it.
+    ///   - currentEntry: Returns a message's current entry; nil if the message has been removed, and perhaps its
+    ///     journal record with it.
     ///   - completed: Called after the messages have been read from the journal, with whether all were found.
     private func read(
-        _ entries: [QueueEntry], isMissingAFailure: Bool, _ current: @escaping (QueueEntry) -> QueueEntry?,
+        _ entries: [QueueEntry], isMissingAFailure: Bool, currentEntry: @escaping (QueueEntry) -> QueueEntry?,
         completed: @escaping (Bool) -> Void = { _ in }
     ) {
-        let cold = entries.filter { $0.isCold && !copied.contains($0.sequence) }
+        let coldEntries = entries.filter { $0.isCold && !copiedSequences.contains($0.sequence) }
         for entry in entries where !entry.isCold { copy(entry) }
-        guard !cold.isEmpty else { return }
+        guard !coldEntries.isEmpty else { return }
         isReading = true
-        classic.fetch(cold) { [self] fetch in
+        classic.fetch(coldEntries) { [self] fetch in
             isReading = false
             guard !isOver, !queue.isDeleted else { return }
-            var moved: [QueueEntry] = []
+            var movedEntries: [QueueEntry] = []
             var foundAll = true
-            for (place, entry) in cold.enumerated() {
-                guard let latest = current(entry) else { continue }
-                if !latest.isCold {
-                    copy(latest)
-                } else if latest.location != entry.location {
-                    moved.append(latest)
-                } else if let warm = warmed(entry, from: fetch, place, isMissingAFailure: isMissingAFailure) {
-                    copy(warm)
-                    node.store.release(warm.record)
+            for (place, entry) in coldEntries.enumerated() {
+                guard let latestEntry = currentEntry(entry) else { continue }
+                if !latestEntry.isCold {
+                    copy(latestEntry)
+                } else if latestEntry.location != entry.location {
+                    movedEntries.append(latestEntry)
+                } else if let warmEntry = warmed(entry, from: fetch, place, isMissingAFailure: isMissingAFailure) {
+                    copy(warmEntry)
+                    node.store.release(warmEntry.record)
                 } else {
                     foundAll = false
                 }
             }
-            if !moved.isEmpty {
-                return read(moved, isMissingAFailure: isMissingAFailure, current, completed: completed)
+            if !movedEntries.isEmpty {
+                return read(
+                    movedEntries, isMissingAFailure: isMissingAFailure, currentEntry: currentEntry, completed: completed
+                )
             }
             completed(foundAll)
             leader.continueSync()
@@ -172,7 +178,8 @@ final class MirrorSync {
 
     /// Sends a message, unless it has been sent.
     func copy(_ entry: QueueEntry) {
-        guard !isOver, entry.arrival <= session.predatesThrough, !entry.isCold, copied.insert(entry.sequence).inserted
+        guard !isOver, entry.arrival <= session.predatesThrough, !entry.isCold,
+            copiedSequences.insert(entry.sequence).inserted
         else { return }
         leader.send(entry, to: session)
     }
@@ -180,24 +187,24 @@ final class MirrorSync {
     // MARK: Meanwhile
 
     /// Whether requeued messages wait to be sent.
-    var hasReturned: Bool { !requeued.isEmpty }
+    var hasReturned: Bool { !requeuedEntries.isEmpty }
 
     /// A message has been requeued.
     func returned(_ entry: QueueEntry) {
-        if !hasSentUnacked { settled.insert(entry.sequence) }
+        if !hasSentUnacked { settledSequences.insert(entry.sequence) }
         guard entry.isCold else { return copy(entry) }
-        guard entry.arrival <= session.predatesThrough, !copied.contains(entry.sequence) else { return }
+        guard entry.arrival <= session.predatesThrough, !copiedSequences.contains(entry.sequence) else { return }
         // The message is ready again, but the scan of the ready messages may already have passed its position.
-        requeued.append(entry)
+        requeuedEntries.append(entry)
         leader.noteSending()
     }
 
     func ended(_ sequence: UInt64) {
-        copied.remove(sequence)
-        if !hasSentUnacked { settled.insert(sequence) }
+        copiedSequences.remove(sequence)
+        if !hasSentUnacked { settledSequences.insert(sequence) }
     }
 
     func purged(_ ranges: [ClosedRange<UInt64>]) {
-        copied = copied.filter { !ranges.hold($0) }  // order-free: each is looked at alone
+        copiedSequences = copiedSequences.filter { !ranges.hold($0) }  // order-free: each is looked at alone
     }
 }

@@ -11,10 +11,10 @@ final class MirroredDeadLetter {
     private let leader: MirrorLeader
     /// The dead letter. This object holds a reference to its record, in case it must be published again.
     private let letter: Publish
-    /// The leaders of the target queues whose mirrors may still lack the dead letter. `next` is the one currently
-    /// waited for.
-    private var awaited: [MirrorLeader]
-    private var next: MirrorLeader?
+    /// The leaders of the target queues whose mirrors may still lack the dead letter.
+    private var pendingTargets: [MirrorLeader]
+    /// The leader of the target queue whose mirrors are being waited for.
+    private var currentTarget: MirrorLeader?
     /// The commit that has rejected the message; nil if it was dead-lettered for another reason.
     private let commit: TransactionEnd?
 
@@ -23,7 +23,7 @@ final class MirroredDeadLetter {
         queue = leader.queue
         self.leader = leader
         self.letter = letter
-        awaited = leader.node.mirrorsAwaited(letter.queues)
+        pendingTargets = leader.node.mirrorsAwaited(letter.queues)
         self.commit = commit
     }
 
@@ -31,8 +31,9 @@ final class MirroredDeadLetter {
     /// leads that queue now and may lack the dead letter.
     func goOn(isDone: Bool) {
         guard isDone else { return publishAgain() }
-        next = awaited.popLast()
-        if let next { return next.wait(.deadLetter(self)) }
+        currentTarget = pendingTargets.popLast()
+        if let currentTarget { return currentTarget.wait(.deadLetter(self)) }
+        // The dead letter is safe in all target queues, so the mirrors may drop the original message.
         if let record = letter.message.record { leader.node.store.release(record) }
         leader.ended(sequence)
         if let commit { leader.wait(.commit(commit)) }
@@ -45,16 +46,16 @@ final class MirroredDeadLetter {
             .control { [self] node in
                 // If the source queue has a new leader too, that leader still has the original message, so no dead
                 // letter is needed.
-                guard queue.isLocal, let target = next?.queue else {
-                    awaited = []
+                guard queue.isLocal, let target = currentTarget?.queue else {
+                    pendingTargets = []
                     goOn(isDone: true)
                     return true
                 }
-                var again = letter
-                again.queues = [target]
-                if let record = again.message.record { node.store.memory.retain(record) }
+                var repeatedLetter = letter
+                repeatedLetter.queues = [target]
+                if let record = repeatedLetter.message.record { node.store.memory.retain(record) }
                 var transaction = Transaction()
-                transaction.publishes = [again]
+                transaction.publishes = [repeatedLetter]
                 let end = TransactionEnd(committing: transaction) { [self] isWhole in goOn(isDone: isWhole) }
                 node.later(.endTransaction(end))
                 return true

@@ -40,9 +40,10 @@ final class Mirrors {
     init(node: Node, member: ClusterMember) {
         self.node = node
         self.member = member
+        // The incarnation in the upper half keeps session numbers unique across restarts.
         lastSession = member.configuration.incarnation << 32
-        let grace = node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000
-        downFrom = Dictionary(uniqueKeysWithValues: member.configuration.peers.map { ($0, grace) })
+        let graceEnd = node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000
+        downFrom = Dictionary(uniqueKeysWithValues: member.configuration.peers.map { ($0, graceEnd) })
     }
 
     /// A session number that this node has never used, not even before a restart.
@@ -106,7 +107,9 @@ final class Mirrors {
         guard let header = MirrorHeader(frame.payload) else { throw .malformed }
         switch frame.kind {
         case .mirrorBegin, .mirrorOperations:
-            guard isRestored, waiting[frame.group] == nil, node.topology.index >= header.index else {
+            // A frame must not overtake earlier frames for the same queue that are still waiting.
+            let canDispatch = isRestored && waiting[frame.group] == nil && node.topology.index >= header.index
+            guard canDispatch else {
                 waiting[frame.group, default: []].append(
                     Waiting(peer: peer, kind: frame.kind, payload: Array(frame.payload)))
                 return
@@ -146,18 +149,18 @@ final class Mirrors {
         mayDispatchWaiting = false
         for id in waiting.keys.sorted() {
             var frames = waiting.removeValue(forKey: id) ?? []
-            while let next = frames.first {
-                let isTaken = next.payload.withUnsafeBytes { payload in
+            while let frame = frames.first {
+                let wasDispatched = frame.payload.withUnsafeBytes { payload in
                     // The header was validated on arrival, so only the index check can fail here.
                     guard let header = MirrorHeader(payload), node.topology.index >= header.index else { return false }
                     do throws(ClusterFrame.Failure) {
-                        try dispatch(next.kind, id, payload, header, from: next.peer)
+                        try dispatch(frame.kind, id, payload, header, from: frame.peer)
                     } catch {
-                        member.linkReset(next.peer)
+                        member.linkReset(frame.peer)
                     }
                     return true
                 }
-                guard isTaken else { break }
+                guard wasDispatched else { break }
                 frames.removeFirst()
             }
             if !frames.isEmpty { waiting[id] = frames }
@@ -227,13 +230,18 @@ final class Mirrors {
 
     func advance() {
         load = nil
-        if mayDispatchWaiting || seenIndex != node.topology.index, isRestored {
+        let hasNewMetadata = seenIndex != node.topology.index
+        if isRestored, mayDispatchWaiting || hasNewMetadata {
             seenIndex = node.topology.index
             dispatchWaiting()
         }
         guard member.isServing, let due = reviewAt, due <= node.now.nanoseconds else { return }
         reviewAt = nil
-        let time = node.now.nanoseconds
+        reviewQueues(at: node.now.nanoseconds)
+    }
+
+    /// Requests the changes of leaders and mirrors that the queues need, and schedules another review if necessary.
+    private func reviewQueues(at time: UInt64) {
         var changes: [MirrorChange] = []
         var isUnsettled = false
         let mayPromote = member.metadata.replica.isLeader
@@ -249,9 +257,9 @@ final class Mirrors {
                 // that leader.
                 isUnsettled = true
                 if mayPromote, isDown(mirroring.leader.node, at: time),
-                    let next = successor(in: mirroring, of: queue), member.metadata.applied.hasStarted(next)
+                    let newLeader = successor(in: mirroring, of: queue), member.metadata.applied.hasStarted(newLeader)
                 {
-                    changes.append(MirrorChange(queue: queue.id, epoch: mirroring.epoch, kind: .promoted(next)))
+                    changes.append(MirrorChange(queue: queue.id, epoch: mirroring.epoch, kind: .promoted(newLeader)))
                 }
             }
         }
@@ -262,19 +270,20 @@ final class Mirrors {
     /// Proposes the changes to the metadata log, except those that were proposed only recently.
     private func request(_ changes: [MirrorChange], at time: UInt64) {
         // Requests that are no longer wanted are forgotten.
-        var kept: [MirrorChange: UInt64] = [:]
-        var fresh: [MirrorChange] = []
+        var requestTimes: [MirrorChange: UInt64] = [:]
+        var dueChanges: [MirrorChange] = []
         for change in changes {
-            if let before = requestedAt[change], before + Limits.mirrorRetryNanoseconds > time {
-                kept[change] = before
+            if let lastRequestTime = requestedAt[change], lastRequestTime + Limits.mirrorRetryNanoseconds > time {
+                requestTimes[change] = lastRequestTime
             } else {
-                kept[change] = time
-                fresh.append(change)
+                requestTimes[change] = time
+                dueChanges.append(change)
             }
         }
-        requestedAt = kept
-        for start in stride(from: 0, to: fresh.count, by: Limits.mirrorChanges) {
-            member.metadata.propose(mirrors: Array(fresh[start..<min(fresh.count, start + Limits.mirrorChanges)]))
+        requestedAt = requestTimes
+        for start in stride(from: 0, to: dueChanges.count, by: Limits.mirrorChanges) {
+            let end = min(dueChanges.count, start + Limits.mirrorChanges)
+            member.metadata.propose(mirrors: Array(dueChanges[start..<end]))
         }
     }
 
@@ -289,30 +298,31 @@ final class Mirrors {
     /// The next leader of a queue whose leader is down: the oldest mirror in sync that is up, preferably one that has
     /// not restarted since it was in sync. If there is none and the policy allows it, a mirror that is not in sync.
     func successor(in mirroring: QueueMirroring, of queue: Queue) -> QueueHome? {
-        let up = mirroring.inSync.compactMap { home in upHome(home.node).map { (recorded: home, current: $0) } }
-        if let neverRestarted = up.first(where: { $0.recorded == $0.current }) { return neverRestarted.current }
-        if let restarted = up.first { return restarted.current }
-        let isStopped = stopped.contains(mirroring.leader)
-        guard let policy = queue.mirrorPolicy,
-            isStopped ? policy.promotesUnsynchronisedOnShutdown : policy.promotesUnsynchronised
-        else { return nil }
+        let candidates = mirroring.inSync.compactMap { home in upHome(home.node).map { (recorded: home, current: $0) } }
+        if let neverRestarted = candidates.first(where: { $0.recorded == $0.current }) { return neverRestarted.current }
+        if let restarted = candidates.first { return restarted.current }
+        let wasStoppedCleanly = stopped.contains(mirroring.leader)
+        guard let policy = queue.mirrorPolicy else { return nil }
+        let mayPromoteUnsynchronised =
+            wasStoppedCleanly ? policy.promotesUnsynchronisedOnShutdown : policy.promotesUnsynchronised
+        guard mayPromoteUnsynchronised else { return nil }
         return mirroring.unsynchronised.lazy.compactMap { self.upHome($0.node) }.first
     }
 
     /// If the policy names the nodes and the leader is not one of them, a mirror in sync on a named node becomes the
     /// leader (RabbitMQ, "Classic Queue Mirroring": "Nodes" policy and migrating leaders).
     func better(than leader: UInt32, of queue: Queue, _ mirroring: QueueMirroring) -> QueueHome? {
-        guard case .nodes(let names)? = queue.mirrorPolicy?.mode, !names.contains(node.nodeName(leader)),
-            let mirror = mirroring.inSync.first(where: { names.contains(node.nodeName($0.node)) }),
-            let next = upHome(mirror.node), member.metadata.applied.hasStarted(next)
-        else { return nil }
-        return next
+        guard case .nodes(let names)? = queue.mirrorPolicy?.mode else { return nil }
+        func isNamed(_ number: UInt32) -> Bool { names.contains(node.nodeName(number)) }
+        guard !isNamed(leader), let mirror = mirroring.inSync.first(where: { isNamed($0.node) }) else { return nil }
+        guard let newLeader = upHome(mirror.node), member.metadata.applied.hasStarted(newLeader) else { return nil }
+        return newLeader
     }
 
     /// The nodes that should mirror a queue by its policy. Existing mirrors are kept where the policy allows it.
     func placement(of queue: Queue, _ mirroring: QueueMirroring) -> [UInt32] {
         guard let policy = queue.mirrorPolicy else { return [] }
-        return placement(policy, leader: mirroring.leader.node, known: mirroring.mirrors.map(\.node))
+        return placement(policy, leader: mirroring.leader.node, currentMirrors: mirroring.mirrors.map(\.node))
     }
 
     /// Chooses the initial mirrors of a new queue according to its policy, leaving out nodes that are down.
@@ -320,26 +330,37 @@ final class Mirrors {
         guard !settings.isQuorum, settings.exclusiveOwner == nil, let home = settings.home,
             let policy = node.mirrorPolicy(ofQueue: name, in: host)
         else { return [] }
-        return placement(policy, leader: home.node, known: []).compactMap(upHome)
+        return placement(policy, leader: home.node, currentMirrors: []).compactMap(upHome)
     }
 
-    private func placement(_ policy: MirrorPolicy, leader: UInt32, known: [UInt32]) -> [UInt32] {
+    /// The nodes that should hold the mirrors of a queue with this policy and leader.
+    private func placement(_ policy: MirrorPolicy, leader: UInt32, currentMirrors: [UInt32]) -> [UInt32] {
+        // Nodes are numbered from 1, in the order of their names.
         let names = member.configuration.names
-        let others = (1...UInt32(names.count)).filter { $0 != leader }
+        let otherNodes = (1...UInt32(names.count)).filter { $0 != leader }
         switch policy.mode {
-        case .all: return others
-        case .nodes(let listed): return others.filter { listed.contains(names[Int($0) - 1]) }
-        case .exactly(let count):
-            let kept = Array(known.prefix(max(0, count - 1)))
-            let missing = max(0, count - 1 - kept.count)
-            guard missing > 0 else { return kept }
-            var load = self.load ?? countLoad()
-            let further = others.filter { !known.contains($0) && member.isUp($0) }
-                .sorted { (load[$0] ?? 0, $0) < (load[$1] ?? 0, $1) }.prefix(missing)
-            for node in further { load[node, default: 0] += 1 }
-            self.load = load
-            return kept + further
+        case .all: return otherNodes
+        case .nodes(let listedNames): return otherNodes.filter { listedNames.contains(names[Int($0) - 1]) }
+        case .exactly(let nodeCount):
+            // The policy's count includes the leader.
+            let mirrorCount = max(0, nodeCount - 1)
+            let keptMirrors = Array(currentMirrors.prefix(mirrorCount))
+            let missingCount = mirrorCount - keptMirrors.count
+            guard missingCount > 0 else { return keptMirrors }
+            let candidates = otherNodes.filter { !currentMirrors.contains($0) && member.isUp($0) }
+            return keptMirrors + chooseLeastLoaded(missingCount, from: candidates)
         }
+    }
+
+    /// Chooses up to `count` nodes that hold the fewest queues, preferring lower node numbers in a tie. Adds the new
+    /// mirrors to `load`, so that the queues placed in one tick do not all get the same nodes.
+    private func chooseLeastLoaded(_ count: Int, from candidates: [UInt32]) -> ArraySlice<UInt32> {
+        var queueCounts = load ?? countLoad()
+        let nodesByLoad = candidates.sorted { (queueCounts[$0] ?? 0, $0) < (queueCounts[$1] ?? 0, $1) }
+        let chosenNodes = nodesByLoad.prefix(count)
+        for node in chosenNodes { queueCounts[node, default: 0] += 1 }
+        load = queueCounts
+        return chosenNodes
     }
 
     private func countLoad() -> [UInt32: Int] {

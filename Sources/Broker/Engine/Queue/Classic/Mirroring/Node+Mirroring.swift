@@ -6,24 +6,24 @@ extension Node {
     /// Applies a change of a queue's leader or mirrors.
     func apply(_ change: MirrorChange, at index: UInt64) {
         guard let queue = queue(id: change.queue), queue.mayBeMirrored,
-            var mirroring = queue.mirroring ?? queue.initialMirroring, mirroring.epoch == change.epoch,
-            mirroring.apply(
-                change.kind, at: index, mayLoseMessages: queue.mirrorPolicy?.mayLoseMessages == true)
+            var mirroring = queue.mirroring ?? queue.initialMirroring, mirroring.epoch == change.epoch
         else { return }
-        queue.mirroringChanged(to: mirroring)
+        let mayLoseMessages = queue.mirrorPolicy?.mayLoseMessages == true
+        let isApplied = mirroring.apply(change.kind, at: index, mayLoseMessages: mayLoseMessages)
+        if isApplied { queue.mirroringChanged(to: mirroring) }
     }
 
     /// A node has restarted: it no longer counts as a mirror of the queues whose messages it has lost, and a mirror may
     /// take over the queues that it led. Call this before the node's transient queues are deleted.
     ///
     /// - Parameter up: The other nodes that were up at that time.
-    func mirrorsStarted(on started: QueueHome, up: [QueueHome], hasLostData: Bool, at index: UInt64) {
+    func mirrorsStarted(on restartedNode: QueueHome, up: [QueueHome], hasLostData: Bool, at index: UInt64) {
         for queue in queuesByAge {
             guard let mirroring = queue.mirroring,
-                let after = mirroring.afterStart(
-                    of: started, isDurable: queue.isDurable, hasLostData: hasLostData, up: up, at: index)
+                let newMirroring = mirroring.afterStart(
+                    of: restartedNode, isDurable: queue.isDurable, hasLostData: hasLostData, up: up, at: index)
             else { continue }
-            queue.mirroringChanged(to: after)
+            queue.mirroringChanged(to: newMirroring)
         }
         // The mirrors on the restarted node can be promoted from now on, so check whether any queue needs one.
         cluster?.mirrors.review()
@@ -33,9 +33,9 @@ extension Node {
     func mirrorsEnded(on home: QueueHome, at index: UInt64) {
         for queue in queuesByAge where !queue.isDurable {
             guard let mirroring = queue.mirroring, mirroring.leader.node == home.node,
-                mirroring.leader.incarnation <= home.incarnation, let after = mirroring.succeeded(at: index)
+                mirroring.leader.incarnation <= home.incarnation, let newMirroring = mirroring.succeeded(at: index)
             else { continue }
-            queue.mirroringChanged(to: after)
+            queue.mirroringChanged(to: newMirroring)
         }
     }
 

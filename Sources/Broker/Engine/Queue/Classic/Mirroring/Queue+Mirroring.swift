@@ -30,7 +30,9 @@ extension Queue {
         mirroring = new
         defer { mirrorsOfNode?.review() }
         guard let mirrors = mirrorsOfNode, mirrors.isRestored else { return switchLeader(to: new.leader.node) }
-        switch (classic, new.leader.node == node.number) {
+        // `classic` is set if this node has led the queue until now.
+        let isLeaderNow = new.leader.node == node.number
+        switch (classic, isLeaderNow) {
         case (let classic?, false): standDown(classic, for: new.leader.node, in: mirrors)
         case (nil, true): becomeLeader(from: old)
         case (let classic?, true) where old?.epoch != new.epoch:
@@ -57,10 +59,11 @@ extension Queue {
         lead(classic, in: mirrors)
     }
 
+    /// Creates, updates or ends this node's `MirrorLeader`, depending on whether the queue has mirrors.
     private func lead(_ classic: ClassicQueue, in mirrors: Mirrors) {
         guard let mirroring else { return }
-        if let known = classic.mirrorLeader {
-            known.mirroringChanged()
+        if let leader = classic.mirrorLeader {
+            leader.mirroringChanged()
             guard !mirroring.isMirrored else { return }
             classic.endLeading(isDone: true)
             node.topology.invalidateRoutes()
@@ -71,6 +74,7 @@ extension Queue {
         }
     }
 
+    /// Keeps a copy of the queue if the metadata lists this node as a mirror. Otherwise discards the mirror's copy.
     private func follow(in mirrors: Mirrors) {
         if mirroring?.isMirror(node.number) == true {
             if let copy = storedOrNew(), copy.mirror == nil { copy.mirror = Mirror(copy, in: mirrors) }
@@ -131,9 +135,9 @@ extension Queue {
     func endMirroring() {
         stored?.endLeading(isDone: true)
         stored?.mirror.take()?.end()
-        let waiting = deletionsAwaited
+        let pendingDeletions = deletionsAwaited
         deletionsAwaited = []
-        for (origin, answer) in waiting { node.answer(origin, answer) }
+        for (origin, answer) in pendingDeletions { node.answer(origin, answer) }
     }
 
     /// Whether a delivery is from an earlier term of this node as the leader. Settling such a delivery has no effect,
@@ -193,10 +197,12 @@ extension Channel {
     /// Cancels a consumer on all nodes but the queue's current home.
     func detach(_ consumer: Consumer, exceptFrom home: UInt32?) {
         for relay in connection.sortedRelays where relay.home != home {
-            guard let inner = relay.known(reference), inner.consumers[consumer.tag] === consumer else { continue }
-            inner.consumers[consumer.tag] = nil
-            inner.leaving[consumer.tag] = consumer
-            relay.send(BasicCancel(consumerTag: consumer.tag), on: inner)
+            guard let relayChannel = relay.known(reference), relayChannel.consumers[consumer.tag] === consumer else {
+                continue
+            }
+            relayChannel.consumers[consumer.tag] = nil
+            relayChannel.leaving[consumer.tag] = consumer
+            relay.send(BasicCancel(consumerTag: consumer.tag), on: relayChannel)
         }
     }
 }

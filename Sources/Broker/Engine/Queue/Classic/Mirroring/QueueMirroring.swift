@@ -40,7 +40,10 @@ struct QueueMirroring: Hashable, Sendable {
 
     /// All arrival numbers assigned in this epoch are higher than this value. An arrival number has room for only
     /// 16,383 epochs, so later leaders continue from the last arrival number that they know.
-    var arrivalFloor: UInt64 { min(epoch, QueueEntry.arrival(of: .max) >> Self.epochShift) << Self.epochShift }
+    var arrivalFloor: UInt64 {
+        let highestEpoch = QueueEntry.arrival(of: .max) >> Self.epochShift
+        return min(epoch, highestEpoch) << Self.epochShift
+    }
 
     // MARK: Changes
 
@@ -73,33 +76,43 @@ struct QueueMirroring: Hashable, Sendable {
     /// Queue Mirroring": the leader's process has died). Without such a mirror, the restarted node leads again with the
     /// messages on its disk, unless it has lost data and another mirror is in sync.
     func afterStart(
-        of started: QueueHome, isDurable: Bool, hasLostData: Bool, up: [QueueHome], at index: UInt64
+        of restartedNode: QueueHome, isDurable: Bool, hasLostData: Bool, up: [QueueHome], at index: UInt64
     ) -> QueueMirroring? {
-        func isEarlier(_ home: QueueHome) -> Bool {
-            home.node == started.node && home.incarnation < started.incarnation
+        func isEarlierIncarnation(_ home: QueueHome) -> Bool {
+            home.node == restartedNode.node && home.incarnation < restartedNode.incarnation
         }
-        var after = self
-        after.unsynchronised.removeAll { isEarlier($0.home) }
-        if !isDurable || hasLostData { after.inSync.removeAll(where: isEarlier) }
-        guard isEarlier(leader) else { return after }
-        var mirror = after.inSync.first(where: up.contains)
-        if mirror == nil, !isDurable || hasLostData, let eldest = after.inSync.first {
+        let hasLostMessages = !isDurable || hasLostData
+        var result = self
+        result.unsynchronised.removeAll { isEarlierIncarnation($0.home) }
+        if hasLostMessages { result.inSync.removeAll(where: isEarlierIncarnation) }
+        guard isEarlierIncarnation(leader) else { return result }
+
+        let newLeader: QueueHome
+        if let runningMirror = result.inSync.first(where: up.contains) {
+            newLeader = runningMirror
+        } else if hasLostMessages, let oldestMirror = result.inSync.first {
             // The mirror may have restarted too. For a durable queue it still has the messages on its disk, so use its
             // current incarnation.
-            mirror = isDurable ? up.first { $0.node == eldest.node } ?? eldest : eldest
+            let currentIncarnation = isDurable ? up.first { $0.node == oldestMirror.node } : nil
+            newLeader = currentIncarnation ?? oldestMirror
+        } else if isDurable {
+            newLeader = restartedNode
+        } else {
+            return nil
         }
-        guard let next = mirror ?? (isDurable ? started : nil) else { return nil }
-        after.lead(next, at: index)
-        if next.node != started.node { after.unsynchronised.append(JoiningMirror(home: started, index: index)) }
-        return after
+        result.lead(newLeader, at: index)
+        if newLeader.node != restartedNode.node {
+            result.unsynchronised.append(JoiningMirror(home: restartedNode, index: index))
+        }
+        return result
     }
 
     /// The leader is gone permanently: the oldest mirror in sync becomes the leader. Nil if there is none.
     func succeeded(at index: UInt64) -> QueueMirroring? {
-        guard let next = inSync.first else { return nil }
-        var after = self
-        after.lead(next, at: index)
-        return after
+        guard let newLeader = inSync.first else { return nil }
+        var result = self
+        result.lead(newLeader, at: index)
+        return result
     }
 
     private mutating func lead(_ home: QueueHome, at index: UInt64) {

@@ -32,21 +32,23 @@ struct HeldDeliveries: ~Copyable {
 
     /// Memory held, in bytes.
     var residentBytes: Int {
-        (blocks.count - emptyBlockCount + (spare == nil ? 0 : 1)) * Self.slotCount * MemoryLayout<QuorumEntry>.stride
-            + blocks.capacity * MemoryLayout<Block>.stride
+        let allocatedBlocks = blocks.count - emptyBlockCount + (spare == nil ? 0 : 1)
+        let entryBytes = allocatedBlocks * Self.slotCount * MemoryLayout<QuorumEntry>.stride
+        return entryBytes + blocks.capacity * MemoryLayout<Block>.stride
     }
 
     /// Adds a delivery whose sequence is higher than all before.
     @inline(__always)
     mutating func append(_ entry: QuorumEntry, _ sequence: UInt64) {
-        let number = sequence >> Self.shift
-        if blocks.isEmpty || blocks[blocks.count &- 1].number != number || blocks[blocks.count &- 1].entries == nil {
-            addBlock(number)
-        }
+        let blockNumber = sequence >> Self.shift
+        let fitsLastBlock =
+            !blocks.isEmpty && blocks[blocks.count &- 1].number == blockNumber
+            && blocks[blocks.count &- 1].entries != nil
+        if !fitsLastBlock { addBlock(blockNumber) }
         let slot = Int(sequence & UInt64(Self.slotCount - 1))
-        let last = blocks.count &- 1
-        blocks[last].entries?[slot] = entry
-        blocks[last].bits |= 1 << UInt32(slot)
+        let lastIndex = blocks.count &- 1
+        blocks[lastIndex].entries?[slot] = entry
+        blocks[lastIndex].bits |= 1 << UInt32(slot)
         count &+= 1
     }
 
@@ -57,7 +59,7 @@ struct HeldDeliveries: ~Copyable {
         guard let (place, slot) = find(from: sequence, through: last), let entry = blocks[place].entries?[slot] else {
             return nil
         }
-        sequence = blocks[place].number << Self.shift + UInt64(slot) + 1
+        sequence = self.sequence(inBlockAt: place, slot: slot) + 1
         blocks[place].bits &= ~(1 << UInt32(slot))
         count &-= 1
         if blocks[place].bits == 0 { emptied(place) }
@@ -69,27 +71,37 @@ struct HeldDeliveries: ~Copyable {
         guard let (place, slot) = find(from: sequence, through: .max), let entry = blocks[place].entries?[slot] else {
             return nil
         }
-        return (blocks[place].number << Self.shift + UInt64(slot), entry)
+        return (self.sequence(inBlockAt: place, slot: slot), entry)
     }
 
     @inline(__always)
-    private func find(from sequence: UInt64, through last: UInt64) -> (place: Int, slot: Int)? {
-        guard count > 0, sequence <= last else { return nil }
-        let number = sequence >> Self.shift
+    private func sequence(inBlockAt place: Int, slot: Int) -> UInt64 {
+        (blocks[place].number << Self.shift) + UInt64(slot)
+    }
+
+    /// The block index and slot of the first delivery in a range of sequences; nil if there is none.
+    @inline(__always)
+    private func find(from sequence: UInt64, through lastSequence: UInt64) -> (place: Int, slot: Int)? {
+        guard count > 0, sequence <= lastSequence else { return nil }
+        let blockNumber = sequence >> Self.shift
         var place = first
-        if blocks[place].number < number {
-            place = search(number)
+        if blocks[place].number < blockNumber {
+            place = search(blockNumber)
             guard place < blocks.count else { return nil }
         }
         var bits = blocks[place].bits
-        if blocks[place].number == number { bits &= .max << UInt32(sequence & UInt64(Self.slotCount - 1)) }
+        if blocks[place].number == blockNumber {
+            // Ignore the deliveries in this block that come before `sequence`.
+            let firstSlot = UInt32(sequence & UInt64(Self.slotCount - 1))
+            bits &= .max << firstSlot
+        }
         while bits == 0 {
             place += 1
             guard place < blocks.count else { return nil }
             bits = blocks[place].bits
         }
         let slot = bits.trailingZeroBitCount
-        guard blocks[place].number << Self.shift + UInt64(slot) <= last else { return nil }
+        guard self.sequence(inBlockAt: place, slot: slot) <= lastSequence else { return nil }
         return (place, slot)
     }
 
@@ -113,10 +125,10 @@ struct HeldDeliveries: ~Copyable {
     private mutating func addBlock(_ number: UInt64) {
         let entries = spare ?? .allocate(capacity: Self.slotCount)
         spare = nil
-        if let last = blocks.indices.last, blocks[last].number == number {
+        if let lastIndex = blocks.indices.last, blocks[lastIndex].number == number {
             // The last block was emptied and freed before all its sequences had been used, so give it storage again.
             emptyBlockCount -= 1
-            blocks[last].entries = entries
+            blocks[lastIndex].entries = entries
         } else {
             blocks.append(Block(number: number, entries: entries))
         }

@@ -99,10 +99,10 @@ struct QuorumBatch {
 
     /// The complete batch. The leader writes the time later.
     consuming func finish() -> [UInt8] {
-        var whole = bytes
+        var batchBytes = bytes
         bytes = []
-        whole.overwrite(count, at: Self.countOffset)
-        return whole
+        batchBytes.overwrite(count, at: Self.countOffset)
+        return batchBytes
     }
 
     /// Writes the leader's time into a batch; returns false if the bytes are too short to be a batch.
@@ -146,18 +146,20 @@ struct QuorumBatch {
         bytes.append(contentsOf: tag)
     }
 
-    /// Stops deliveries to a consumer. It keeps its unacknowledged deliveries up to sequence `last`, the last one that
-    /// reached its client. Later ones are requeued.
-    mutating func detach(_ consumer: UInt64, delivered last: UInt64? = nil) { end(.detach, consumer, last) }
+    /// Stops deliveries to a consumer. It keeps its unacknowledged deliveries up to sequence `lastDelivered`, the last
+    /// one that reached its client. Later ones are requeued.
+    mutating func detach(_ consumer: UInt64, delivered lastDelivered: UInt64? = nil) {
+        end(.detach, consumer, lastDelivered)
+    }
 
-    /// Removes a consumer and requeues its deliveries. Those after sequence `last` never reached the client, so they do
-    /// not count towards the delivery limit.
-    mutating func end(_ consumer: UInt64, delivered last: UInt64? = nil) { end(.end, consumer, last) }
+    /// Removes a consumer and requeues its deliveries. Those after sequence `lastDelivered` never reached the client,
+    /// so they do not count towards the delivery limit.
+    mutating func end(_ consumer: UInt64, delivered lastDelivered: UInt64? = nil) { end(.end, consumer, lastDelivered) }
 
-    private mutating func end(_ kind: Kind, _ consumer: UInt64, _ last: UInt64?) {
-        begin(kind, flags: last == nil ? 0 : Flags.delivered)
+    private mutating func end(_ kind: Kind, _ consumer: UInt64, _ lastDelivered: UInt64?) {
+        begin(kind, flags: lastDelivered == nil ? 0 : Flags.delivered)
         bytes.appendNumber(consumer)
-        if let last { bytes.appendNumber(last) }
+        if let lastDelivered { bytes.appendNumber(lastDelivered) }
     }
 
     /// Settles deliveries of a consumer, named by their sequences.
@@ -176,20 +178,21 @@ struct QuorumBatch {
     /// Appends ranges of a consumer's sequences to the command that has just begun.
     mutating func write(_ ranges: some Collection<ClosedRange<UInt64>>, of consumer: UInt64) {
         // The last four bytes are the command's size field, which is filled in below with the number of ranges.
-        let place = bytes.count - 4
+        let sizeFieldOffset = bytes.count - 4
         bytes.appendNumber(consumer)
-        var written: UInt32 = 0
+        var rangeCount: UInt32 = 0
         for range in ranges {
+            // A count has only 32 bits, so a longer range is written as several.
             var first = range.lowerBound
             while first <= range.upperBound {
                 let count = UInt32(clamping: range.upperBound - first + 1)
                 bytes.appendNumber(first)
                 bytes.appendNumber(count)
-                written += 1
+                rangeCount += 1
                 first += UInt64(count)
             }
         }
-        patch(written, at: place)
+        patch(rangeCount, at: sizeFieldOffset)
     }
 
     /// Performs a `basic.get`. A pseudo-consumer holds the delivery, and the first `get` creates that consumer. With
@@ -237,6 +240,7 @@ struct QuorumBatch {
         bytes.overwrite(number, at: place)
     }
 
+    /// Starts a command by writing its 8-byte header. The meaning of `small` and `size` depends on the kind.
     mutating func begin(_ kind: Kind, flags: UInt8 = 0, small: UInt16 = 0, size: UInt32 = 0) {
         count += 1
         let word = UInt64(kind.rawValue) | UInt64(flags) << 8 | UInt64(small) << 16 | UInt64(size) << 32

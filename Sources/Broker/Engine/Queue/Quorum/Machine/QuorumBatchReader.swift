@@ -53,6 +53,7 @@ struct QuorumCommand {
         self.small = small
         self.size = size
         offset = place + QuorumBatch.commandBytes
+        // These sizes follow the table of commands in the documentation of `QuorumBatch`.
         switch kind {
         case .enqueue: byteCount = Int(size) + (flags & QuorumBatch.Flags.expires != 0 ? 8 : 0)
         case .attach: byteCount = 12 + Int(small)
@@ -92,7 +93,8 @@ struct QuorumCommand {
     /// For `detach` and `end`: the sequence of the last delivery that reached the client. Logs of earlier versions do
     /// not record it, so all deliveries count as having reached the client.
     func lastDelivered(_ batch: UnsafeRawBufferPointer) -> UInt64 {
-        flags & QuorumBatch.Flags.delivered != 0 ? laterFields(batch).rest.firstNumber ?? 0 : .max
+        guard flags & QuorumBatch.Flags.delivered != 0 else { return .max }
+        return laterFields(batch).rest.firstNumber ?? 0
     }
 
     /// The encoded limits of a `limit` command.

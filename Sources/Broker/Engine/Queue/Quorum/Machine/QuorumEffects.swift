@@ -78,6 +78,7 @@ struct QuorumEffects {
     /// batch.
     mutating func begin() { lastSlot = nil }
 
+    /// Records a confirm. Confirms are cumulative, so this replaces the previous one if that is for the same sender.
     mutating func confirm(_ place: Place) {
         if let last = confirmed.last, last.node == place.node, last.incarnation == place.incarnation {
             confirmed[confirmed.count - 1] = place

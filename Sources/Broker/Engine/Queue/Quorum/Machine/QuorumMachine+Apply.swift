@@ -8,7 +8,8 @@ extension QuorumMachine {
             if header.time > now { now = header.time }
             let slot = batches.add(batch)
             if hasExpiring { dropExpired() }
-            if header.node == 0 {
+            let isFromLeader = header.node == 0
+            if isFromLeader {
                 applyOwn(bytes, header, effects: &effects)
             } else {
                 apply(bytes, header, slot: slot, effects: &effects)
@@ -26,29 +27,46 @@ extension QuorumMachine {
         for _ in 0..<header.count {
             guard let command = QuorumCommand(bytes, at: place) else { return }
             place = command.end
-            if command.kind == .limit, let limits = QuorumLimits(command.limits(bytes)),
-                limits.metadataIndex >= self.limits.metadataIndex
-            {
-                self.limits = limits
-                serve(effects: &effects)
-            }
-            if command.kind == .deadLettersTaken { deadLettersTaken(upTo: command.number(bytes)) }
-            if command.kind == .nodeDown, let origin = origin(command.size),
-                origin.incarnation <= command.number(bytes)
-            {
-                effects.end(origin.consumers)
-                endConsumers(of: origin, command.flags & QuorumBatch.Flags.failure != 0 ? .lost : .client)
-                #if PLANTED_FAULTS
-                    while plantedFault == .forgetPreparations, let prepared = origin.prepared.popLast() {
-                        end(prepared)
-                    }
-                #endif
-                origin.forgetAnswers()
-                serve(effects: &effects)
+            switch command.kind {
+            case .limit: applyLimits(command, bytes, effects: &effects)
+            case .deadLettersTaken: deadLettersTaken(upTo: command.number(bytes))
+            case .nodeDown: applyNodeDown(command, bytes, effects: &effects)
+            // A `tick` only carries the batch's time, and the leader sends no other commands.
+            default: break
             }
         }
     }
 
+    /// Adopts new limits, unless they come from older metadata than the current ones.
+    private mutating func applyLimits(
+        _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, effects: inout QuorumEffects
+    ) {
+        guard let newLimits = QuorumLimits(command.limits(bytes)), newLimits.metadataIndex >= limits.metadataIndex
+        else { return }
+        limits = newLimits
+        serve(effects: &effects)
+    }
+
+    /// Ends the consumers of a node that is down, unless a later incarnation of the node has sent commands since.
+    private mutating func applyNodeDown(
+        _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, effects: inout QuorumEffects
+    ) {
+        // In a `nodeDown` command, the size field holds the node's number.
+        guard let origin = origin(command.size), origin.incarnation <= command.number(bytes) else { return }
+        effects.end(origin.consumers)
+        let isFailure = command.flags & QuorumBatch.Flags.failure != 0
+        endConsumers(of: origin, isFailure ? .lost : .client)
+        #if PLANTED_FAULTS
+            while plantedFault == .forgetPreparations, let prepared = origin.prepared.popLast() {
+                end(prepared)
+            }
+        #endif
+        origin.forgetAnswers()
+        serve(effects: &effects)
+    }
+
+    /// Applies a node's numbered commands. A command that was applied before is not applied again, but its answer is
+    /// repeated.
     private mutating func apply(
         _ bytes: UnsafeRawBufferPointer, _ header: QuorumBatchHeader, slot: UInt32, effects: inout QuorumEffects
     ) {
@@ -56,12 +74,12 @@ extension QuorumMachine {
         defer { serve(effects: &effects) }
         guard header.first <= origin.next else {
             // Earlier commands were lost, so skip this batch and ask the node to resend from the first missing one.
-            let missing = QuorumEffects.Place(
+            let firstMissingCommand = QuorumEffects.Place(
                 node: header.node, incarnation: header.incarnation, number: origin.next)
-            return effects.gap(missing)
+            return effects.gap(firstMissingCommand)
         }
         origin.raiseFloor(to: header.floor)
-        let next = origin.next
+        let firstNewNumber = origin.next
         var place = QuorumBatch.headerBytes
         for number in header.first..<header.end {
             guard let command = QuorumCommand(bytes, at: place) else { return }
@@ -72,13 +90,13 @@ extension QuorumMachine {
                     continue
                 }
             #endif
-            if number < next {
+            if number < firstNewNumber {
                 answerAgain(command, bytes, number, of: origin, effects: &effects)
             } else {
                 apply(command, bytes, number, of: origin, slot: slot, effects: &effects)
             }
         }
-        origin.next = max(next, header.end)
+        origin.next = max(firstNewNumber, header.end)
         if origin.next > 1 {
             effects.confirm(
                 QuorumEffects.Place(node: origin.node, incarnation: origin.incarnation, number: origin.next - 1))
@@ -115,6 +133,7 @@ extension QuorumMachine {
 
     // MARK: Answers
 
+    /// Answers a command, and stores the answer in case the node sends the command again.
     func answer(
         _ number: UInt64, of origin: QuorumOrigin, _ kind: QuorumAnswer, _ value: UInt64 = 0, _ second: UInt64 = 0,
         effects: inout QuorumEffects
@@ -137,18 +156,19 @@ extension QuorumMachine {
         _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, _ number: UInt64, of origin: QuorumOrigin,
         effects: inout QuorumEffects
     ) {
+        // The node has already received the answers below its floor.
         guard number >= origin.floor else { return }
         switch command.kind {
         case .attach, .get, .purge, .deleteIf, .prepare:
-            guard let stored = origin.answer(to: number), let kind = stored.kind else {
+            guard let storedAnswer = origin.answer(to: number), let kind = storedAnswer.kind else {
                 return tell(number, of: origin, .forgotten, 0, 0, effects: &effects)
             }
-            tell(number, of: origin, kind, stored.value, stored.second, effects: &effects)
+            tell(number, of: origin, kind, storedAnswer.value, storedAnswer.second, effects: &effects)
             // The delivery may have been lost with its answer.
             if kind == .got, let consumer = origin.consumer(command.number(bytes)),
-                let found = consumer.held.first(from: stored.value), found.sequence == stored.value
+                let delivery = consumer.held.first(from: storedAnswer.value), delivery.sequence == storedAnswer.value
             {
-                effects.deliver(found.entry, in: batches, to: consumer, found.sequence)
+                effects.deliver(delivery.entry, in: batches, to: consumer, delivery.sequence)
             }
         // These commands have no answer to repeat. A refused publish is reported again with every confirm.
         case .enqueue, .detach, .end, .settle, .nodeDown, .tick, .limit, .deadLettersTaken, .transactions, .abort: break
@@ -167,6 +187,7 @@ extension QuorumMachine {
         if refuses(bodyBytes: Int(bodyBytes), needsRoom: needsRoom) {
             // A dead letter that waits for room will be offered again, so it does not count as refused.
             if !needsRoom { totals.refused &+= 1 }
+            // An answer without a kind records the refusal.
             return origin.store(QuorumOrigin.Stored(number: number, kind: nil, value: 0, second: 0))
         }
         batches.retain(slot)
@@ -182,16 +203,15 @@ extension QuorumMachine {
 
     @inline(__always)
     private mutating func expiry(of command: QuorumCommand, _ bytes: UnsafeRawBufferPointer) -> UInt64 {
-        guard limits.messageTTL != nil || command.flags & QuorumBatch.Flags.expires != 0 else {
-            return QuorumEntry.never
-        }
-        return expiry(lifetime: command.flags & QuorumBatch.Flags.expires != 0 ? command.number(bytes) : nil)
+        let hasOwnTTL = command.flags & QuorumBatch.Flags.expires != 0
+        guard limits.messageTTL != nil || hasOwnTTL else { return QuorumEntry.never }
+        return expiry(lifetime: hasOwnTTL ? command.number(bytes) : nil)
     }
 
     /// The expiry of a message that arrives now.
-    mutating func expiry(lifetime own: UInt64?) -> UInt64 {
-        guard limits.messageTTL != nil || own != nil else { return QuorumEntry.never }
-        let lifetime = min(limits.messageTTL ?? .max, own ?? .max)
+    mutating func expiry(lifetime ownLifetime: UInt64?) -> UInt64 {
+        guard limits.messageTTL != nil || ownLifetime != nil else { return QuorumEntry.never }
+        let lifetime = min(limits.messageTTL ?? .max, ownLifetime ?? .max)
         hasExpiring = true
         // Use at least 1 ms, so that a message with TTL 0 still reaches a waiting consumer.
         let (expiry, didOverflow) = now.addingReportingOverflow(max(lifetime, 1))

@@ -57,9 +57,12 @@ extension QuorumMachine {
         effects: inout QuorumEffects
     ) {
         let id = command.number(bytes)
-        let known = origin.consumer(id)
-        guard known?.isForGets ?? true else { return answer(number, of: origin, .consumerExists, effects: &effects) }
-        guard known != nil || command.flags & QuorumBatch.Flags.known == 0 else {
+        let existingConsumer = origin.consumer(id)
+        if let existingConsumer, !existingConsumer.isForGets {
+            return answer(number, of: origin, .consumerExists, effects: &effects)
+        }
+        let mustExist = command.flags & QuorumBatch.Flags.known != 0
+        if mustExist, existingConsumer == nil {
             return answer(number, of: origin, .forgotten, effects: &effects)
         }
         guard let entry = removeHead() else {
@@ -68,11 +71,11 @@ extension QuorumMachine {
         }
         let isAutomaticAck = command.flags & QuorumBatch.Flags.automaticAck != 0
         let consumer =
-            known
+            existingConsumer
             ?? QuorumConsumer(
                 node: origin.node, incarnation: origin.incarnation, id: id, isAutomaticAck: isAutomaticAck,
                 isForGets: true)
-        if known == nil { origin.add(consumer) }
+        if existingConsumer == nil { origin.add(consumer) }
         if isAutomaticAck { totals.gotNoAck &+= 1 } else { totals.got &+= 1 }
         let sequence = consumer.nextSequence
         assign(entry, to: consumer, effects: &effects)
@@ -88,13 +91,16 @@ extension QuorumMachine {
         guard let origin = origin(node), origin.incarnation == incarnation, let consumer = origin.consumer(consumer)
         else { return .unknown }
         effects.begin()
-        var next = sequence
+        var lastSentSequence = sequence
         for _ in 0..<limit {
-            guard next < .max, let found = consumer.held.first(from: next + 1) else { return .whole }
-            effects.deliver(found.entry, in: batches, to: consumer, found.sequence)
-            next = found.sequence
+            guard lastSentSequence < .max, let delivery = consumer.held.first(from: lastSentSequence + 1) else {
+                return .whole
+            }
+            effects.deliver(delivery.entry, in: batches, to: consumer, delivery.sequence)
+            lastSentSequence = delivery.sequence
         }
-        return next < .max && consumer.held.first(from: next + 1) != nil ? .partial : .whole
+        let hasMore = lastSentSequence < .max && consumer.held.first(from: lastSentSequence + 1) != nil
+        return hasMore ? .partial : .whole
     }
 
     // MARK: Settlements
@@ -142,7 +148,8 @@ extension QuorumMachine {
         guard origin.consumer(id) == nil else {
             return answer(number, of: origin, .consumerExists, effects: &effects)
         }
-        guard exclusiveCount == 0, !isExclusive || consumerCount == 0 else {
+        let cannotBeExclusive = isExclusive && consumerCount != 0
+        if exclusiveCount != 0 || cannotBeExclusive {
             return answer(number, of: origin, .inExclusiveUse, effects: &effects)
         }
         let (priority, tag) = command.priorityAndTag(bytes)
@@ -192,32 +199,38 @@ extension QuorumMachine {
         }
     }
 
-    /// Stops deliveries to a consumer, and requeues those after sequence `last`, which never reached its client.
-    mutating func detach(_ consumer: QuorumConsumer, delivered last: UInt64) {
+    /// Stops deliveries to a consumer, and requeues those after sequence `lastDelivered`, which never reached its
+    /// client.
+    mutating func detach(_ consumer: QuorumConsumer, delivered lastDelivered: UInt64) {
         cancel(consumer)
-        if last < .max { takeBack(from: consumer, after: last, delivered: last, .client) }
+        if lastDelivered < .max { takeBack(from: consumer, after: lastDelivered, delivered: lastDelivered, .client) }
     }
 
     /// Stops deliveries to a consumer and requeues all its unacknowledged messages.
-    mutating func end(_ consumer: QuorumConsumer, delivered last: UInt64 = .max, _ cause: QuorumReturn = .client) {
+    mutating func end(
+        _ consumer: QuorumConsumer, delivered lastDelivered: UInt64 = .max, _ cause: QuorumReturn = .client
+    ) {
         cancel(consumer)
-        takeBack(from: consumer, after: 0, delivered: last, cause)
+        takeBack(from: consumer, after: 0, delivered: lastDelivered, cause)
     }
 
+    /// Requeues the deliveries after `sequence` that a consumer holds.
     private mutating func takeBack(
-        from consumer: QuorumConsumer, after sequence: UInt64, delivered last: UInt64, _ cause: QuorumReturn
+        from consumer: QuorumConsumer, after sequence: UInt64, delivered lastDelivered: UInt64, _ cause: QuorumReturn
     ) {
-        var next = sequence + 1
-        while let entry = consumer.held.popFirst(from: &next, through: .max) {
+        var nextSequence = sequence + 1
+        while let entry = consumer.held.popFirst(from: &nextSequence, through: .max) {
             unackedCount &-= 1
             unackedBytes &-= Int(entry.bodyBytes)
-            // `next - 1` is the entry's sequence. A delivery after `last` never reached the client, so it counts as
-            // lost.
-            takeBack(entry, toEnd: false, next - 1 > last ? .lost : cause)
+            // `popFirst` has advanced `nextSequence` past the entry.
+            let entrySequence = nextSequence - 1
+            let hasReachedClient = entrySequence <= lastDelivered
+            takeBack(entry, toEnd: false, hasReachedClient ? cause : .lost)
         }
     }
 
-    /// Ends all consumers of a node, the oldest first. None of them gets a message that another one held.
+    /// Ends all consumers of a node, the oldest first, and requeues their deliveries. Nothing is delivered in between,
+    /// so a requeued message cannot go to another consumer that is about to end.
     mutating func endConsumers(of origin: QuorumOrigin, _ cause: QuorumReturn = .client) {
         for consumer in origin.removeConsumers() { end(consumer, cause) }
     }

@@ -99,18 +99,19 @@ struct QuorumMachine: ~Copyable {
     /// Returns the state of the node that sent a batch, after resetting it if the incarnation is new. Returns nil if
     /// the batch is from an earlier incarnation.
     mutating func enter(_ header: QuorumBatchHeader, effects: inout QuorumEffects) -> QuorumOrigin? {
-        guard let known = origin(header.node) else {
-            let new = QuorumOrigin(node: header.node, incarnation: header.incarnation)
-            origins.insert(new, at: origins.firstIndex { $0.node > header.node } ?? origins.count)
-            return new
+        guard let knownOrigin = origin(header.node) else {
+            let newOrigin = QuorumOrigin(node: header.node, incarnation: header.incarnation)
+            let place = origins.firstIndex { $0.node > header.node } ?? origins.count
+            origins.insert(newOrigin, at: place)
+            return newOrigin
         }
-        guard header.incarnation >= known.incarnation else { return nil }
-        if header.incarnation > known.incarnation {
-            endConsumers(of: known)
-            known.begin(header.incarnation)
+        guard header.incarnation >= knownOrigin.incarnation else { return nil }
+        if header.incarnation > knownOrigin.incarnation {
+            endConsumers(of: knownOrigin)
+            knownOrigin.begin(header.incarnation)
             serve(effects: &effects)
         }
-        return known
+        return knownOrigin
     }
 
     // MARK: Messages
@@ -133,7 +134,8 @@ struct QuorumMachine: ~Copyable {
         #endif
         // A waiting consumer would take the message at once, so it needs no room. That does not hold while dead letters
         // are being kept, because the consumer could reject the message and add to them.
-        guard rotation.count == cancelledInRotation || keptCount > 0 else { return false }
+        let hasWaitingConsumer = rotation.count != cancelledInRotation
+        if hasWaitingConsumer, keptCount == 0 { return false }
         let keptBytes = limits.keepsDeadLetters ? deadLetterBytes : 0
         return limits.isOver(count: readyCount + keptCount + 1, bytes: readyBytes &+ keptBytes &+ bodyBytes)
     }

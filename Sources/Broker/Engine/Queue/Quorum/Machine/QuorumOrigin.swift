@@ -112,10 +112,10 @@ final class QuorumOrigin {
     ) {
         guard lastTransaction < QuorumBatch.numberLimit else { return nil }
         guard next >= 1, next <= QuorumBatch.numberLimit * 2, floor >= 1, floor <= next else { return nil }
-        var before = floor - 1
+        var previousNumber = floor - 1
         for answer in stored {
-            guard answer.number > before, answer.number < next else { return nil }
-            before = answer.number
+            guard answer.number > previousNumber, answer.number < next else { return nil }
+            previousNumber = answer.number
         }
         self.node = node
         self.incarnation = incarnation

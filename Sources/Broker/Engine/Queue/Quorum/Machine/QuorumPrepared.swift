@@ -50,37 +50,40 @@ extension QuorumBatch {
 extension QuorumCommand {
     /// Whether all ranges are valid and in ascending order.
     func hasAscendingRanges(_ batch: UnsafeRawBufferPointer) -> Bool {
-        var last: UInt64 = 0
+        var previousEnd: UInt64 = 0
         for index in 0..<Int(size) {
-            guard let range = range(batch, index), range.lowerBound > last else { return false }
-            last = range.upperBound
+            guard let range = range(batch, index), range.lowerBound > previousEnd else { return false }
+            previousEnd = range.upperBound
         }
         return true
     }
 }
 
 extension QuorumMachine {
+    /// Moves deliveries from their consumer to a pseudo-consumer, which holds them for a transaction. Answers with the
+    /// number of requested deliveries that the consumer no longer held.
     mutating func prepare(
         _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, _ number: UInt64, of origin: QuorumOrigin,
         effects: inout QuorumEffects
     ) {
         let transaction = command.transaction(bytes)
-        let prepared = QuorumConsumer(
+        let holder = QuorumConsumer(
             node: origin.node, incarnation: origin.incarnation, id: transaction, isAutomaticAck: false, isForGets: true)
         let consumer = origin.consumer(command.number(bytes))
-        var missing: UInt64 = 0
+        var missingCount: UInt64 = 0
         for index in 0..<Int(command.size) {
             guard let range = command.range(bytes, index) else { continue }
-            missing += UInt64(range.count)
-            var next = range.lowerBound
-            while let entry = consumer?.held.popFirst(from: &next, through: range.upperBound) {
-                prepared.held.append(entry, next - 1)
-                prepared.nextSequence = next
-                missing -= 1
+            missingCount += UInt64(range.count)
+            var nextSequence = range.lowerBound
+            while let entry = consumer?.held.popFirst(from: &nextSequence, through: range.upperBound) {
+                // `popFirst` has advanced `nextSequence` past the entry.
+                holder.held.append(entry, nextSequence - 1)
+                holder.nextSequence = nextSequence
+                missingCount -= 1
             }
         }
-        if prepared.held.count > 0 { origin.prepared.append(prepared) }
-        answer(number, of: origin, .prepared, missing, effects: &effects)
+        if holder.held.count > 0 { origin.prepared.append(holder) }
+        answer(number, of: origin, .prepared, missingCount, effects: &effects)
         if let consumer { enterRotation(consumer) }
     }
 

@@ -147,35 +147,36 @@ struct QuorumSnapshotWriter {
             bytes.reserveCapacity(machine.liveBytes + 1024)
             machine.appendHead(to: &head, &holders)
         }
+        // The size of `bytes` at which this call stops. The comparison prevents an overflow.
         let end = limit < .max - bytes.count ? bytes.count + limit : .max
         while holder < holders.count {
             writeHead(through: holders[holder].place, to: &bytes)
-            while let held = holders[holder].consumer.held.first(from: sequence) {
+            while let delivery = holders[holder].consumer.held.first(from: sequence) {
                 guard bytes.count < end else { return false }
-                bytes.appendNumber(held.sequence)
-                machine.append(held.entry, to: &bytes)
-                sequence = held.sequence + 1
+                bytes.appendNumber(delivery.sequence)
+                machine.append(delivery.entry, to: &bytes)
+                sequence = delivery.sequence + 1
             }
             holder += 1
             sequence = 0
         }
         writeHead(through: head.count, to: &bytes)
-        let returned = machine.returned.count
-        let deadLettersStart = returned + machine.ready.count
-        let all = deadLettersStart + machine.deadLetters.count
-        while count < all, bytes.count < end {
+        let returnedCount = machine.returned.count
+        let deadLettersStart = returnedCount + machine.ready.count
+        let totalCount = deadLettersStart + machine.deadLetters.count
+        while count < totalCount, bytes.count < end {
             let entry =
-                if count < returned {
+                if count < returnedCount {
                     machine.returned[count]
                 } else if count < deadLettersStart {
-                    machine.ready[count - returned]
+                    machine.ready[count - returnedCount]
                 } else {
                     machine.deadLetters[count - deadLettersStart]
                 }
             machine.append(entry, to: &bytes)
             count += 1
         }
-        return count == all
+        return count == totalCount
     }
 
     private mutating func writeHead(through place: Int, to bytes: inout [UInt8]) {

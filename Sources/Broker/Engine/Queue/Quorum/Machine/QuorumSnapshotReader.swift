@@ -23,17 +23,18 @@ extension QuorumMachine {
         self.limits = limits
         now = try reader.number()
         for field in QuorumTotals.fields { totals[keyPath: field] = try reader.number() }
-        let isFormer = format == QuorumSnapshot.formerFormat
-        for _ in 0..<(try reader.number(UInt32.self)) { try readOrigin(&reader, isFormer: isFormer) }
+        let isOldFormat = format == QuorumSnapshot.formerFormat
+        for _ in 0..<(try reader.number(UInt32.self)) { try readOrigin(&reader, isOldFormat: isOldFormat) }
         guard exclusiveCount == 0 || consumerCount == 1 else { throw reader.error("an exclusive consumer not alone") }
         try readRotation(&reader)
-        if !isFormer { deadLettersTaken = try reader.number() }
+        if !isOldFormat { deadLettersTaken = try reader.number() }
         guard deadLettersTaken < QuorumBatch.numberLimit else { throw reader.error("a dead letter's number") }
         let returnedCount: UInt64 = try reader.number()
-        var readyCount: UInt64 = try isFormer ? 0 : reader.number()
-        let deadCount: UInt64 = try isFormer ? 0 : reader.number()
+        var readyCount: UInt64 = try isOldFormat ? 0 : reader.number()
+        let deadCount: UInt64 = try isOldFormat ? 0 : reader.number()
         for _ in 0..<returnedCount { returned.append(try readReady(&reader)) }
-        if isFormer { readyCount = try reader.number() }
+        // In the old format, this count follows the messages that came back.
+        if isOldFormat { readyCount = try reader.number() }
         for _ in 0..<readyCount { ready.append(try readReady(&reader)) }
         for _ in 0..<deadCount { try readDeadLetter(&reader) }
         reader.finish(&batches)
@@ -41,7 +42,7 @@ extension QuorumMachine {
     }
 
     private mutating func readOrigin(
-        _ reader: inout QuorumSnapshotReader, isFormer: Bool
+        _ reader: inout QuorumSnapshotReader, isOldFormat: Bool
     ) throws(QuorumSnapshotError) {
         let node: UInt32 = try reader.number()
         let incarnation: UInt64 = try reader.number()
@@ -51,14 +52,15 @@ extension QuorumMachine {
         var stored: Deque<QuorumOrigin.Stored> = []
         for _ in 0..<(try reader.number(UInt32.self)) {
             let number: UInt64 = try reader.number()
-            let raw: UInt8 = try reader.number()
-            let kind = QuorumAnswer(rawValue: raw)
-            guard kind != nil || raw == 0 else { throw reader.error("an unknown answer") }
+            let rawKind: UInt8 = try reader.number()
+            let kind = QuorumAnswer(rawValue: rawKind)
+            guard kind != nil || rawKind == 0 else { throw reader.error("an unknown answer") }
             stored.append(
                 QuorumOrigin.Stored(
                     number: number, kind: kind, value: try reader.number(), second: try reader.number()))
         }
-        guard node > origins.last?.node ?? 0,
+        let previousNode = origins.last?.node ?? 0
+        guard node > previousNode,
             let origin = QuorumOrigin(
                 node: node, incarnation: incarnation, next: next, floor: floor, lastTransaction: lastTransaction,
                 stored: stored)
@@ -66,7 +68,7 @@ extension QuorumMachine {
         origins.append(origin)
         for _ in 0..<(try reader.number(UInt32.self)) {
             let consumer = try readConsumer(of: origin.node, origin.incarnation, &reader)
-            if let before = origin.consumers.last, before.id >= consumer.id {
+            if let previousConsumer = origin.consumers.last, previousConsumer.id >= consumer.id {
                 throw reader.error("a consumer out of order")
             }
             origin.add(consumer)
@@ -74,7 +76,7 @@ extension QuorumMachine {
             consumerCount += 1
             if consumer.isExclusive { exclusiveCount += 1 }
         }
-        guard !isFormer else { return }
+        guard !isOldFormat else { return }
         for _ in 0..<(try reader.number(UInt32.self)) {
             let incarnation: UInt64 = try reader.number()
             let prepared = try readConsumer(of: origin.node, incarnation, &reader)
@@ -100,11 +102,13 @@ extension QuorumMachine {
             priority: priority, isForGets: flags & Flags.forGets != 0)
         consumer.isCancelled = flags & Flags.cancelled != 0
         consumer.nextSequence = nextSequence
-        var before: UInt64 = 0
+        var previousSequence: UInt64 = 0
         for _ in 0..<(try reader.number(UInt64.self)) {
             let sequence: UInt64 = try reader.number()
-            guard sequence > before, sequence < nextSequence else { throw reader.error("a delivery out of order") }
-            before = sequence
+            guard sequence > previousSequence, sequence < nextSequence else {
+                throw reader.error("a delivery out of order")
+            }
+            previousSequence = sequence
             let entry = try readEntry(&reader)
             guard entry.dropReason == nil else { throw reader.error("a dead letter in a consumer's hands") }
             consumer.held.append(entry, sequence)
@@ -123,25 +127,28 @@ extension QuorumMachine {
         for consumer in rotation { consumer.isInRotation = true }
         for origin in origins {
             // order-free: an array
-            for consumer in origin.consumers where consumer.isInRotation != (isActive(consumer) && consumer.hasCredit) {
-                throw reader.error("a rotation of others than the consumers with credit")
+            for consumer in origin.consumers {
+                let belongsInRotation = isActive(consumer) && consumer.hasCredit
+                guard consumer.isInRotation == belongsInRotation else {
+                    throw reader.error("a rotation of others than the consumers with credit")
+                }
             }
         }
     }
 
     /// Reads a list of consumers that are not cancelled, each named once.
     private func readNames(_ reader: inout QuorumSnapshotReader) throws(QuorumSnapshotError) -> Deque<QuorumConsumer> {
-        var named = Deque<QuorumConsumer>()
-        var seen: Set<ObjectIdentifier> = []
+        var listedConsumers = Deque<QuorumConsumer>()
+        var seenConsumers: Set<ObjectIdentifier> = []
         for _ in 0..<(try reader.number(UInt32.self)) {
             let node: UInt32 = try reader.number()
             let id: UInt64 = try reader.number()
             guard let consumer = origin(node)?.consumer(id), consumer.isListed,
-                seen.insert(ObjectIdentifier(consumer)).inserted
+                seenConsumers.insert(ObjectIdentifier(consumer)).inserted
             else { throw reader.error("a list of others than its consumers") }
-            named.append(consumer)
+            listedConsumers.append(consumer)
         }
-        return named
+        return listedConsumers
     }
 
     private mutating func readReady(_ reader: inout QuorumSnapshotReader) throws(QuorumSnapshotError) -> QuorumEntry {

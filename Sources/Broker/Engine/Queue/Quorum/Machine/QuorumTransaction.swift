@@ -63,6 +63,7 @@ extension QuorumBatch {
         let start = bytes.count
         body(&self)
         let size = UInt32(truncatingIfNeeded: bytes.count - start)
+        // The size field is the last four bytes of the command's header.
         patch(size, at: start - 4)
     }
 
@@ -78,7 +79,7 @@ extension QuorumBatch {
     /// Adds an item that acks, requeues or discards the deliveries that were reserved under `name` by `prepare`.
     mutating func add(_ transaction: UInt64, settling name: PreparedName, _ how: QuorumSettlement) {
         append(transaction)
-        append(UInt64.max)
+        append(UInt64.max)  // A settlement has no lifetime.
         append(OutboxFlags(settlement: how).rawValue)
         append(UInt32(PreparedName.byteCount))
         append(name.incarnation)
@@ -90,9 +91,10 @@ extension QuorumCommand {
     /// Whether all items are valid and their transactions in order.
     func hasPlausibleItems(_ batch: UnsafeRawBufferPointer) -> Bool {
         var place = offset
-        var last: UInt64 = 0
+        var previousTransaction: UInt64 = 0
         while place < end {
-            guard let item = QuorumOutboxItem(batch, at: place, before: end), item.transaction >= last else {
+            guard let item = QuorumOutboxItem(batch, at: place, before: end), item.transaction >= previousTransaction
+            else {
                 return false
             }
             if item.settlement == nil {
@@ -100,7 +102,7 @@ extension QuorumCommand {
                     return false
                 }
             }
-            last = item.transaction
+            previousTransaction = item.transaction
             place = item.end
         }
         return true
@@ -115,12 +117,12 @@ extension QuorumMachine {
         _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, of origin: QuorumOrigin, slot: UInt32,
         effects: inout QuorumEffects
     ) {
-        let applied = origin.lastTransaction
+        let lastAppliedTransaction = origin.lastTransaction
         var place = command.offset
-        var added = 0
+        var addedCount = 0
         while place < command.end, let item = QuorumOutboxItem(bytes, at: place, before: command.end) {
             place = item.end
-            guard item.transaction > applied else { continue }
+            guard item.transaction > lastAppliedTransaction else { continue }
             origin.lastTransaction = item.transaction
             if let how = item.settlement {
                 if let name = PreparedName(item.message(bytes)) { commit(name, how, of: origin) }
@@ -144,13 +146,13 @@ extension QuorumMachine {
             readyBytes &+= Int(bodyBytes)
             messageBytes &+= item.byteCount
             totals.enqueued &+= 1
-            added += 1
+            addedCount += 1
         }
         // Earlier versions dropped the oldest messages here, and replaying their logs must still produce the same
         // queue.
         guard limits.rejectsPublishes, dropsOldest(for: command) else { return }
         serve(effects: &effects)
-        dropOverLength(atMost: added)
+        dropOverLength(atMost: addedCount)
     }
 
     private func dropsOldest(for command: QuorumCommand) -> Bool {
