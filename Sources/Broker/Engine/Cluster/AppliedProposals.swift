@@ -23,7 +23,7 @@ struct AppliedProposals: Hashable {
     /// Notes a proposal before it is applied. Returns false if it must not be applied: it was applied before, or its
     /// node no longer waits for it.
     mutating func admit(_ proposal: MetadataProposal) -> Bool {
-        guard let place = origins.firstIndex(where: { $0.node == proposal.node }) else {
+        guard let index = origins.firstIndex(where: { $0.node == proposal.node }) else {
             origins.append(
                 Origin(
                     node: proposal.node, incarnation: proposal.incarnation, floor: proposal.floor,
@@ -31,18 +31,18 @@ struct AppliedProposals: Hashable {
             origins.sort { $0.node < $1.node }
             return true
         }
-        guard proposal.incarnation >= origins[place].incarnation else { return false }
-        if proposal.incarnation > origins[place].incarnation {
-            origins[place] = Origin(node: proposal.node, incarnation: proposal.incarnation, floor: 0, numbers: [])
+        guard proposal.incarnation >= origins[index].incarnation else { return false }
+        if proposal.incarnation > origins[index].incarnation {
+            // The node has restarted, so its proposal numbers start over.
+            origins[index] = Origin(node: proposal.node, incarnation: proposal.incarnation, floor: 0, numbers: [])
         }
-        guard proposal.number >= origins[place].floor, !origins[place].numbers.contains(proposal.number) else {
-            return false
-        }
-        origins[place].floor = max(origins[place].floor, min(proposal.floor, proposal.number))
-        let floor = origins[place].floor
-        origins[place].numbers.removeAll { $0 < floor }
-        let after = origins[place].numbers.firstIndex { $0 > proposal.number } ?? origins[place].numbers.count
-        origins[place].numbers.insert(proposal.number, at: after)
+        let isStillAwaited = proposal.number >= origins[index].floor
+        guard isStillAwaited, !origins[index].numbers.contains(proposal.number) else { return false }
+        origins[index].floor = max(origins[index].floor, min(proposal.floor, proposal.number))
+        let floor = origins[index].floor
+        origins[index].numbers.removeAll { $0 < floor }
+        let insertionIndex = origins[index].numbers.firstIndex { $0 > proposal.number } ?? origins[index].numbers.count
+        origins[index].numbers.insert(proposal.number, at: insertionIndex)
         return true
     }
 

@@ -77,7 +77,9 @@ struct ClusterFrame {
         guard let size = reader.uint32(), let kind = reader.uint8(), let group = reader.uint64() else {
             throw .truncated
         }
-        let payloadBytes = Int(size) - (headerBytes - 4)
+        // The size counts everything after the size field itself.
+        let kindAndGroupBytes = headerBytes - MemoryLayout<UInt32>.size
+        let payloadBytes = Int(size) - kindAndGroupBytes
         guard payloadBytes >= 0 else { throw .malformed }
         guard size <= maxPayloadBytes else { throw .tooLarge }
         guard let payload = reader.bytes(payloadBytes) else { throw .truncated }

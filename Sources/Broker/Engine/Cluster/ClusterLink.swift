@@ -17,7 +17,8 @@ struct ClusterLink {
         outbound.append(kind.rawValue)
         outbound.appendNumber(group)
         body(&outbound)
-        outbound.overwrite(UInt32(clamping: outbound.count - start - 4), at: start)
+        let bytesAfterSize = outbound.count - start - MemoryLayout<UInt32>.size
+        outbound.overwrite(UInt32(clamping: bytesAfterSize), at: start)
     }
 
     /// Writes a heartbeat, and which nodes are up as far as this node knows.
@@ -43,11 +44,12 @@ struct ClusterLink {
 }
 
 extension PeerHeartbeat {
-    private static let byteCount = 24
+    /// The length of the fields before the list of nodes.
+    private static let fixedBytes = 24
 
     /// Reads from a heartbeat frame which nodes its sender considers up.
     static func upNodes(_ payload: UnsafeRawBufferPointer) -> [UInt32] {
-        var reader = ByteReader(payload, at: byteCount)
+        var reader = ByteReader(payload, at: fixedBytes)
         return Array(AnyIterator { reader.uint32() })
     }
 
@@ -55,7 +57,7 @@ extension PeerHeartbeat {
     init?(_ payload: UnsafeRawBufferPointer) {
         var reader = ByteReader(payload)
         guard let from = reader.uint32(), let to = reader.uint32(), let incarnation = reader.uint64(),
-            let heard = reader.uint64(), reader.remaining.isMultiple(of: 4)
+            let heard = reader.uint64(), reader.remaining.isMultiple(of: MemoryLayout<UInt32>.size)
         else { return nil }
         self.init(from: from, to: to, incarnation: incarnation, heard: heard)
     }

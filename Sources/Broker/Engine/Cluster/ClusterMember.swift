@@ -46,11 +46,11 @@ final class ClusterMember {
     /// The other nodes that are up.
     private(set) var upHomes: [QueueHome] = []
     /// For each other node, the nodes that it listed as up in its last heartbeat.
-    private var upForPeers: [UInt32: [UInt32]] = [:]
+    private var upNodesByPeer: [UInt32: [UInt32]] = [:]
     /// The metadata index that was last announced to the other nodes.
     private var announcedIndex: UInt64 = 0
     /// For each node that is down, the time of the next check whether its transient queues must be deleted.
-    fileprivate var endsDue: [(peer: UInt32, at: UInt64)] = []
+    fileprivate var downNodeChecks: [(peer: UInt32, at: UInt64)] = []
 
     /// How many times this node has sent its heartbeats. It serves as a clock that stands still while the node's loop
     /// is not running.
@@ -59,8 +59,10 @@ final class ClusterMember {
     /// When a tick is due even if nothing happens.
     var nextDeadline: Instant? {
         guard node.store.failure == nil else { return nil }
-        let ends = endsDue.map(\.at).min()
-        let deadlines = [monitor.nextDeadline, metadata.nextDeadline, ends, mirrors.nextDeadline, relays.attachAt]
+        let nextDownNodeCheck = downNodeChecks.map(\.at).min()
+        let deadlines = [
+            monitor.nextDeadline, metadata.nextDeadline, nextDownNodeCheck, mirrors.nextDeadline, relays.attachAt,
+        ]
         return deadlines.compactMap { $0 }.min().map { Instant(nanoseconds: $0) }
     }
 
@@ -83,7 +85,7 @@ final class ClusterMember {
         switch frame.kind {
         case .heartbeat:
             guard let heartbeat = PeerHeartbeat(frame.payload), heartbeat.from == peer else { throw .malformed }
-            upForPeers[peer] = PeerHeartbeat.upNodes(frame.payload)
+            upNodesByPeer[peer] = PeerHeartbeat.upNodes(frame.payload)
             monitor.received(heartbeat, into: &peerOutput)
             handlePeerEvents()
         case .raft:
@@ -100,21 +102,22 @@ final class ClusterMember {
         case .quorumCommands:
             guard let header = QuorumBatchHeader(frame.payload), header.node == peer else { throw .malformed }
             monitor.heard(from: peer)
-            guard let asked = node.quorum.member(QuorumMember.queue(of: frame.group)) else {
+            guard let member = node.quorum.member(QuorumMember.queue(of: frame.group)) else {
                 return replyLeaderUnknown(to: peer, header.incarnation, group: frame.group)
             }
-            asked.receive(Array(frame.payload), from: peer, incarnation: header.incarnation)
+            member.receive(Array(frame.payload), from: peer, incarnation: header.incarnation)
         case .quorumReply:
             monitor.heard(from: peer)
-            guard node.quorum.queue(QuorumMember.queue(of: frame.group))?.receive(frame.payload, from: peer) != false
-            else { throw .malformed }
+            guard let queue = node.quorum.queue(QuorumMember.queue(of: frame.group)) else { return }
+            let isWellFormed = queue.receive(frame.payload, from: peer)
+            guard isWellFormed else { throw .malformed }
         case .quorumResume:
             guard let resume = QuorumResume(frame.payload), resume.node == peer else { throw .malformed }
             monitor.heard(from: peer)
-            guard let asked = node.quorum.member(QuorumMember.queue(of: frame.group)) else {
+            guard let member = node.quorum.member(QuorumMember.queue(of: frame.group)) else {
                 return replyLeaderUnknown(to: peer, resume.incarnation, group: frame.group)
             }
-            asked.resume(resume)
+            member.resume(resume)
         case .proposal:
             guard let proposal = MetadataProposal(frame.payload), proposal.node == peer else { throw .malformed }
             monitor.heard(from: peer)
@@ -172,9 +175,10 @@ final class ClusterMember {
                 node.quorum.peerUp(peer)
                 node.clientCounts.peerUp()
                 node.rollForward.noteAll()
-                endsDue.removeAll { $0.peer == peer }
+                downNodeChecks.removeAll { $0.peer == peer }
                 upHomes.removeAll { $0.node == peer }
                 upHomes.append(QueueHome(node: peer, incarnation: incarnation))
+                // Announce the applied index again, because the peer does not know it.
                 announcedIndex = 0
                 node.report(.node(name: node.nodeName(peer), isUp: true))
                 mirrors.peerUp(peer)
@@ -247,7 +251,7 @@ final class ClusterMember {
             heartbeats += 1
         }
         handlePeerEvents()
-        proposeEndsOfDownNodes()
+        checkDownNodes()
         metadata.advance()
         node.replicas.advance(now: node.now.nanoseconds)
         mirrors.advance()
@@ -278,7 +282,8 @@ final class ClusterMember {
     /// is noticed at once, and a silent node after missed heartbeats. This node serves again once it has caught up with
     /// the majority.
     private func checkMajority() {
-        let reachesMajority = 2 * (monitor.upNodes.count + 1) > configuration.names.count
+        let upCountWithSelf = monitor.upNodes.count + 1
+        let reachesMajority = 2 * upCountWithSelf > configuration.names.count
         guard reachesMajority != hasMajority else { return }
         hasMajority = reachesMajority
         if reachesMajority { return metadata.catchUp() }
@@ -291,20 +296,20 @@ final class ClusterMember {
     // MARK: Nodes that are down
 
     private func noteDown(_ peer: UInt32) {
-        endsDue.removeAll { $0.peer == peer }
-        endsDue.append((peer, node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000))
+        downNodeChecks.removeAll { $0.peer == peer }
+        downNodeChecks.append((peer, node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000))
     }
 
     /// On the metadata leader, proposes to delete the transient queues of each node that has been down for a while. A
     /// node that some other node can still reach does not count as down: only one link has failed, and the node keeps
     /// serving its clients.
-    private func proposeEndsOfDownNodes() {
-        for place in endsDue.indices where endsDue[place].at <= node.now.nanoseconds {
-            endsDue[place].at = node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000
-            guard isServing, metadata.group.role == .leader,
-                !upHomes.contains(where: { upForPeers[$0.node]?.contains(endsDue[place].peer) == true }),
-                let home = node.lastTransientHome(on: endsDue[place].peer)
-            else { continue }
+    private func checkDownNodes() {
+        for place in downNodeChecks.indices where downNodeChecks[place].at <= node.now.nanoseconds {
+            downNodeChecks[place].at = node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000
+            guard isServing, metadata.group.role == .leader else { continue }
+            let peer = downNodeChecks[place].peer
+            let isReachableByOthers = upHomes.contains { upNodesByPeer[$0.node]?.contains(peer) == true }
+            guard !isReachableByOthers, let home = node.lastTransientHome(on: peer) else { continue }
             metadata.proposeEnd(of: home)
         }
     }

@@ -75,7 +75,8 @@ extension MetadataCommand {
 
     /// Returns the `hasLostData` flag of an encoded `nodeStarted` command, or nil for any other command.
     static func hasLostData(_ bytes: some Sequence<UInt8>) -> Bool? {
-        switch bytes.first(where: { _ in true }).flatMap(Kind.init(rawValue:)) {
+        let firstByte = bytes.first { _ in true }
+        return switch firstByte.flatMap(Kind.init(rawValue:)) {
         case .nodeStarted: false
         case .nodeStartedAnew: true
         default: nil
@@ -88,31 +89,40 @@ extension MetadataCommand {
     ) throws(WireError) -> (index: UInt64, command: MetadataCommand) {
         var reader = WireReader(bytes)
         guard let kind = Kind(rawValue: try reader.readUInt8()) else { throw .malformed }
-        guard kind == .change else {
-            let command: MetadataCommand
-            switch kind {
-            case .mirrors:
-                var changes: [MirrorChange] = []
-                for _ in 0..<(try reader.readUInt32()) { changes.append(try MirrorChange(from: &reader)) }
-                command = .mirrors(changes)
-            case .nodeDown: command = .nodeDown(try QueueHome(from: &reader))
+        var index: UInt64 = 0
+        let command: MetadataCommand
+        switch kind {
+        case .change:
+            let decoded = try decodeChange(from: &reader)
+            index = decoded.index
+            command = .change(decoded.change)
+        case .mirrors:
+            var changes: [MirrorChange] = []
+            for _ in 0..<(try reader.readUInt32()) { changes.append(try MirrorChange(from: &reader)) }
+            command = .mirrors(changes)
+        case .nodeDown:
+            command = .nodeDown(try QueueHome(from: &reader))
+        case .nodeStarted, .nodeStartedAnew:
             // Earlier versions did not write which nodes were up.
-            default:
-                command = .nodeStarted(
-                    up: reader.remaining == 0 ? [] : try QueueHome.list(from: &reader),
-                    hasLostData: kind == .nodeStartedAnew)
-            }
-            guard reader.remaining == 0 else { throw .malformed }
-            return (0, command)
+            let upHomes = reader.remaining == 0 ? [] : try QueueHome.list(from: &reader)
+            command = .nodeStarted(up: upHomes, hasLostData: kind == .nodeStartedAnew)
         }
+        guard reader.remaining == 0 else { throw .malformed }
+        return (index, command)
+    }
+
+    /// Reads a `TopologyRecord`, followed by the fields that only a cluster needs.
+    private static func decodeChange(from reader: inout WireReader) throws(WireError) -> IndexedChange {
         var (index, change) = try TopologyRecord.decode(from: &reader)
         switch change {
         case .deleteExchange(let host, let name, _):
             change = .deleteExchange(virtualHost: host, name: name, ifUnused: try reader.readUInt8() != 0)
         case .declareQueue(let host, let name, var settings):
             settings.isDurable = try reader.readUInt8() != 0
-            if try reader.readUInt8() != 0 { settings.exclusiveOwner = ConnectionID(try reader.readUInt64()) }
-            if try reader.readUInt8() != 0 {
+            let hasOwner = try reader.readUInt8() != 0
+            if hasOwner { settings.exclusiveOwner = ConnectionID(try reader.readUInt64()) }
+            let hasHome = try reader.readUInt8() != 0
+            if hasHome {
                 let node = try reader.readUInt32()
                 settings.home = QueueHome(node: node, incarnation: try reader.readUInt64())
             }
@@ -125,8 +135,7 @@ extension MetadataCommand {
             change = .declareQueue(virtualHost: host, name: name, settings: settings)
         default: break
         }
-        guard reader.remaining == 0 else { throw .malformed }
-        return (index, .change(change))
+        return (index, change)
     }
 }
 

@@ -17,8 +17,8 @@ extension MetadataGroup {
     /// Answers a request once all nodes that serve clients have applied the metadata up to an index. Answers keep their
     /// order.
     func tell(_ origin: Origin, _ answer: NodeAnswer, onceAppliedTo index: UInt64) {
-        let limit = node.now.nanoseconds + Limits.pendingAnswerMilliseconds * 1_000_000
-        pendingAnswers.append(PendingAnswer(origin: origin, answer: answer, index: index, limit: limit))
+        let deadline = node.now.nanoseconds + Limits.pendingAnswerMilliseconds * 1_000_000
+        pendingAnswers.append(PendingAnswer(origin: origin, answer: answer, index: index, limit: deadline))
         sendReadyAnswers()
     }
 
@@ -41,17 +41,17 @@ extension MetadataGroup {
     /// Sends the answers that no longer wait for any node.
     func sendReadyAnswers() {
         // order-free: whether all have applied it
-        while let next = pendingAnswers.first, appliedByPeers.values.allSatisfy({ $0 >= next.index }) {
+        while let oldestAnswer = pendingAnswers.first, appliedByPeers.values.allSatisfy({ $0 >= oldestAnswer.index }) {
             pendingAnswers.removeFirst()
-            node.answer(next.origin, next.answer)
+            node.answer(oldestAnswer.origin, oldestAnswer.answer)
         }
     }
 
     /// Once the oldest pending answer has timed out, stops waiting for the nodes that have not applied its change.
     /// Answers wait for such a node again after it has reported a new index.
     func stopWaiting() {
-        guard let next = pendingAnswers.first, next.limit <= node.now.nanoseconds else { return }
-        appliedByPeers = appliedByPeers.filter { $0.value >= next.index }  // order-free: each by itself
+        guard let oldestAnswer = pendingAnswers.first, oldestAnswer.limit <= node.now.nanoseconds else { return }
+        appliedByPeers = appliedByPeers.filter { $0.value >= oldestAnswer.index }  // order-free: each by itself
         sendReadyAnswers()
     }
 }

@@ -41,7 +41,7 @@ final class MetadataGroup: ReplicatedMachine {
     /// Whether the node has lost a part of its journal and has not caught up since.
     var hasLostData = false
     /// The number of the latest `nodeStarted` proposal: when it is applied here, this node has caught up.
-    private var catchingUp: UInt64 = 0
+    private var startProposalNumber: UInt64 = 0
     var applied = AppliedProposals()
     /// When the last leader was lost, in nanoseconds. Only meaningful while no leader is known.
     private var leaderlessSince: UInt64
@@ -53,7 +53,7 @@ final class MetadataGroup: ReplicatedMachine {
         self.node = node
         leaderlessSince = node.now.nanoseconds
         join(StoredState(snapshot: .beginning(Self.voters(configuration))))
-        begin()
+        proposeStart()
     }
 
     private static func voters(_ configuration: ClusterConfiguration) -> Membership {
@@ -74,8 +74,8 @@ final class MetadataGroup: ReplicatedMachine {
     /// Restarts the member from its records in the journal; throws if they are incomplete.
     func restart(_ stored: StoredGroup) throws(GroupUnreadable) {
         guard !stored.isLost else { return lose(areOthersLost: stored.areOthersLost) }
-        let beginning = stored.isNewcomer ? .none : Self.voters(configuration)
-        let state = try stored.state(beginning: beginning)
+        let initialMembership = stored.isNewcomer ? .none : Self.voters(configuration)
+        let state = try stored.state(beginning: initialMembership)
         if let (_, bytes) = stored.snapshot, (try? restore(bytes)) == nil {
             throw GroupUnreadable("the snapshot cannot be read")
         }
@@ -102,22 +102,22 @@ final class MetadataGroup: ReplicatedMachine {
     }
 
     private func restore(_ snapshot: [UInt8]) throws(SnapshotUnreadable) {
-        guard let found = try? MetadataSnapshot(snapshot) else { throw SnapshotUnreadable() }
-        node.install(found)
-        applied = found.applied
+        guard let decodedSnapshot = try? MetadataSnapshot(snapshot) else { throw SnapshotUnreadable() }
+        node.install(decodedSnapshot)
+        applied = decodedSnapshot.applied
     }
 
     /// Proposes that this node has started.
-    private func begin() {
+    private func proposeStart() {
         propose(.nodeStarted(up: [], hasLostData: hasLostData), from: .node, purpose: "start")
-        catchingUp = lastNumber
+        startProposalNumber = lastNumber
     }
 
     /// Proposes `nodeStarted` again to find out what has been committed, after the node has rejoined a majority or lost
     /// data. The earlier proposal is dropped, because it does not cover what was committed meanwhile.
     func catchUp() {
-        outstanding.removeAll { $0.number == catchingUp }
-        begin()
+        outstanding.removeAll { $0.number == startProposalNumber }
+        proposeStart()
     }
 
     // MARK: Proposing
@@ -166,8 +166,9 @@ final class MetadataGroup: ReplicatedMachine {
     private func forward() {
         guard !outstanding.isEmpty, let leader = replica.group.leader else { return }
         // Drop the proposals to delete an unused queue if the queue has been used again or is already gone.
-        outstanding.removeAll { waiting in
-            waiting.unused.map { node.queue(id: $0)?.isUnusedTooLong != true } ?? false
+        outstanding.removeAll { proposal in
+            guard let queueID = proposal.unused else { return false }
+            return node.queue(id: queueID)?.isUnusedTooLong != true
         }
         let now = node.now.nanoseconds
         let floor = outstanding.first?.number ?? 0
@@ -200,27 +201,31 @@ final class MetadataGroup: ReplicatedMachine {
             let hasLostData = MetadataCommand.hasLostData(proposal.dropFirst(MetadataProposal.headerBytes)),
             let header = proposal.withUnsafeBytes({ MetadataProposal($0) })
         else { return proposal }
-        var up = (member.upHomes + [member.home]).filter { $0.node != header.node }
+        var upHomes = (member.upHomes + [member.home]).filter { $0.node != header.node }
         // A mirror may take over from a node that has lost its data. But the mirror's node may have restarted and lost
         // its data too, so list only the nodes whose own `nodeStarted` has been applied.
-        if hasLostData { up.removeAll { !applied.hasStarted($0) } }
-        return header.encoded(MetadataCommand.nodeStarted(up: up, hasLostData: hasLostData).encoded())
+        if hasLostData { upHomes.removeAll { !applied.hasStarted($0) } }
+        return header.encoded(MetadataCommand.nodeStarted(up: upHomes, hasLostData: hasLostData).encoded())
     }
 
     /// Fails the proposals that have waited too long. The error is a timeout, because their outcome is unknown.
     /// Proposals with the origin `.node` never time out.
-    private func giveUp() {
+    private func failTimedOutProposals() {
         guard !outstanding.isEmpty else { return }
         let now = node.now.nanoseconds
-        giveUp { self.limit(of: $0).map { $0 <= now } ?? false }
+        failProposals { proposal in
+            guard let deadline = self.deadline(of: proposal) else { return false }
+            return deadline <= now
+        }
     }
 
-    private func giveUp(where isOver: (Outstanding) -> Bool) {
-        let over = outstanding.filter(isOver)
-        guard !over.isEmpty else { return }
-        outstanding.removeAll(where: isOver)
-        for waiting in over {
-            tell(waiting.origin, .failed(.metadataTimeout(waiting.purpose, node.configuration.name)))
+    /// Drops the proposals that meet a condition, and answers each with a timeout error.
+    private func failProposals(where shouldFail: (Outstanding) -> Bool) {
+        let failedProposals = outstanding.filter(shouldFail)
+        guard !failedProposals.isEmpty else { return }
+        outstanding.removeAll(where: shouldFail)
+        for proposal in failedProposals {
+            tell(proposal.origin, .failed(.metadataTimeout(proposal.purpose, node.configuration.name)))
         }
     }
 
@@ -229,15 +234,16 @@ final class MetadataGroup: ReplicatedMachine {
     func abandon() {
         appliedByPeers = [:]
         sendReadyAnswers()
-        giveUp { $0.origin.control != nil || $0.origin == .check }
+        failProposals { $0.origin.control != nil || $0.origin == .check }
     }
 
     /// The time at which a proposal times out, or nil if it never does. It times out sooner while there is no leader.
-    private func limit(of waiting: Outstanding) -> UInt64? {
-        if case .node = waiting.origin { return nil }
-        let longest = waiting.proposedAt + Limits.proposalMilliseconds * 1_000_000
-        guard replica.group.leader == nil else { return longest }
-        return min(longest, max(waiting.proposedAt, leaderlessSince) + Limits.leaderlessMilliseconds * 1_000_000)
+    private func deadline(of proposal: Outstanding) -> UInt64? {
+        if case .node = proposal.origin { return nil }
+        let usualDeadline = proposal.proposedAt + Limits.proposalMilliseconds * 1_000_000
+        guard replica.group.leader == nil else { return usualDeadline }
+        let leaderlessWaitStart = max(proposal.proposedAt, leaderlessSince)
+        return min(usualDeadline, leaderlessWaitStart + Limits.leaderlessMilliseconds * 1_000_000)
     }
 
     // MARK: Events
@@ -256,9 +262,9 @@ final class MetadataGroup: ReplicatedMachine {
     /// When the next proposal must be sent again or times out.
     var nextDeadline: UInt64? {
         var earliest = pendingAnswers.first?.limit ?? .max
-        for waiting in outstanding {
-            if let limit = limit(of: waiting) { earliest = min(earliest, limit) }
-            if replica.group.leader != nil { earliest = min(earliest, waiting.retryAt ?? 0) }
+        for proposal in outstanding {
+            if let deadline = deadline(of: proposal) { earliest = min(earliest, deadline) }
+            if replica.group.leader != nil { earliest = min(earliest, proposal.retryAt ?? 0) }
         }
         return earliest == .max ? nil : earliest
     }
@@ -267,7 +273,7 @@ final class MetadataGroup: ReplicatedMachine {
     func advance() {
         stopWaiting()
         guard !outstanding.isEmpty else { return }
-        giveUp()
+        failTimedOutProposals()
         if let due = nextDeadline, due <= node.now.nanoseconds { replica.wake() }
     }
 
@@ -282,18 +288,19 @@ final class MetadataGroup: ReplicatedMachine {
             else { return unreadable += 1 }
             guard applied.admit(proposal) else { return }
             let answer = apply(command, of: proposal, at: entry.index)
-            guard proposal.node == configuration.node, proposal.incarnation == configuration.incarnation else { return }
-            if case .nodeStarted = command, proposal.number == catchingUp { node.cluster?.caughtUp() }
+            let isOwnProposal = proposal.node == configuration.node && proposal.incarnation == configuration.incarnation
+            guard isOwnProposal else { return }
+            if case .nodeStarted = command, proposal.number == startProposalNumber { node.cluster?.caughtUp() }
             guard let place = outstanding.firstIndex(where: { $0.number == proposal.number }) else { return }
             let origin = outstanding.remove(at: place).origin
             // After a bind, the channel may handle further binds while the answer waits for the other nodes.
-            var binding: Channel?
+            var bindingChannel: Channel?
             if case .change(.bind) = command, case .channel(let reference) = origin {
-                binding = node.channel(reference)
+                bindingChannel = node.channel(reference)
             }
-            binding?.bound()
+            bindingChannel?.bound()
             tell(origin, answer, onceAppliedTo: entry.index)
-            binding?.replay()
+            bindingChannel?.replay()
         }
     }
 
@@ -303,8 +310,8 @@ final class MetadataGroup: ReplicatedMachine {
         case .change(let change):
             return node.apply(change, index: index)
         case .nodeStarted(let up, let hasLostData):
-            let started = QueueHome(node: proposal.node, incarnation: proposal.incarnation)
-            node.mirrorsStarted(on: started, up: up, hasLostData: hasLostData, at: index)
+            let startedHome = QueueHome(node: proposal.node, incarnation: proposal.incarnation)
+            node.mirrorsStarted(on: startedHome, up: up, hasLostData: hasLostData, at: index)
             node.removeLost(of: proposal.node, before: proposal.incarnation)
             node.policyRollout.endImports(of: proposal.node)
             return .done
@@ -335,8 +342,9 @@ final class MetadataGroup: ReplicatedMachine {
     func membershipChanged() { replica.wake() }
 
     func isLogTooLong(_ group: borrowing RaftGroup) -> Bool {
-        group.lastPosition.index - group.basePosition.index > UInt64(configuration.snapshotEntries)
-            && group.appliedIndex > group.snapshot.position.index
+        let entryCount = group.lastPosition.index - group.basePosition.index
+        let hasAppliedSinceSnapshot = group.appliedIndex > group.snapshot.position.index
+        return entryCount > UInt64(configuration.snapshotEntries) && hasAppliedSinceSnapshot
     }
 
     var entriesKept: UInt64 { UInt64(configuration.snapshotEntries / 4) }
@@ -346,6 +354,7 @@ final class MetadataGroup: ReplicatedMachine {
         let snapshot = MetadataSnapshot(
             index: index, applied: applied, changes: node.wholeTopology, mirrorings: node.allMirrorings
         ).encoded()
+        // The metadata is written as a single slice, so the snapshot is complete after the first call.
         return { bytes, _ in
             bytes = snapshot
             return true
@@ -356,16 +365,18 @@ final class MetadataGroup: ReplicatedMachine {
         try restore(snapshot)
         // The snapshot may contain the start of a node whose mirrors can now take over.
         node.cluster?.mirrors.review()
-        answerLost()
+        failProposalsInSnapshot()
     }
 
     /// Fails this node's outstanding proposals that an installed snapshot already includes. A snapshot holds no
     /// answers, so their outcome is unknown here.
-    private func answerLost() {
-        if applied.contains(node: configuration.node, incarnation: configuration.incarnation, number: catchingUp) {
+    private func failProposalsInSnapshot() {
+        if applied.contains(
+            node: configuration.node, incarnation: configuration.incarnation, number: startProposalNumber)
+        {
             node.cluster?.caughtUp()
         }
-        giveUp {
+        failProposals {
             applied.contains(node: configuration.node, incarnation: configuration.incarnation, number: $0.number)
         }
     }

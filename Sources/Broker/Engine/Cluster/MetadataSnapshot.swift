@@ -123,6 +123,23 @@ extension Node {
 
     /// Replaces the topology with that of a snapshot. Queues that are in both keep their messages.
     func install(_ snapshot: MetadataSnapshot) {
+        clearSettings(missingIn: snapshot)
+        removeObjects(missingIn: snapshot)
+        // Removing bindings may have deleted auto-delete exchanges that the snapshot has, so declare everything again.
+        for (index, change) in snapshot.changes {
+            _ = apply(change, index: index)
+        }
+        // Move to the snapshot's index first, because the mirror sessions that begin below carry the current index. A
+        // mirror handles a session only once it has applied that index too.
+        topology.move(to: snapshot.index)
+        // order-free: an array
+        for (id, mirroring) in snapshot.mirrorings { queue(id: id)?.mirroringChanged(to: mirroring) }
+        topology.invalidateRoutes()
+        forgetCascade()
+    }
+
+    /// Removes the vhosts, policies, queues, exchanges and bindings that a snapshot does not have.
+    private func removeObjects(missingIn snapshot: MetadataSnapshot) {
         var keptHosts: Set<ExactName> = []
         var keptExchanges = NameTable<[Destination: ExchangeDefinition]>()
         var keptQueues: Set<UInt64> = []
@@ -141,14 +158,13 @@ extension Node {
             case .setSetting, .clearSetting, .importing: break
             }
         }
-        clearSettings(missingIn: snapshot)
         for host in topology.sortedVirtualHosts {
             guard keptHosts.contains(host.name.exact) else {
                 _ = apply(.deleteVirtualHost(name: host.name), index: snapshot.index)
                 continue
             }
-            let kept = keptPolicies[host.name] ?? []
-            for policy in host.policies.sorted where !kept.contains(where: { $0.name.exact == policy.name.exact }) {
+            let keptPolicyNames = (keptPolicies[host.name] ?? []).map(\.name.exact)
+            for policy in host.policies.sorted where !keptPolicyNames.contains(policy.name.exact) {
                 _ = apply(.clearPolicy(virtualHost: host.name, name: policy.name), index: snapshot.index)
             }
             for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) where !keptQueues.contains(queue.id) {
@@ -160,21 +176,12 @@ extension Node {
                     host.removeExchange(exchange)
                     continue
                 }
-                let kept = keptBindings[host.name]?[.exchange(exchange.name)] ?? []
-                for binding in exchange.bindings where !kept.contains(binding) { host.unbind(exchange, binding) }
+                let bindingsToKeep = keptBindings[host.name]?[.exchange(exchange.name)] ?? []
+                for binding in exchange.bindings where !bindingsToKeep.contains(binding) {
+                    host.unbind(exchange, binding)
+                }
             }
         }
-        // Removing bindings may have deleted auto-delete exchanges that the snapshot has, so declare everything again.
-        for (index, change) in snapshot.changes {
-            _ = apply(change, index: index)
-        }
-        // Move to the snapshot's index first, because the mirror sessions that begin below carry the current index. A
-        // mirror handles a session only once it has applied that index too.
-        topology.move(to: snapshot.index)
-        // order-free: an array
-        for (id, mirroring) in snapshot.mirrorings { queue(id: id)?.mirroringChanged(to: mirroring) }
-        topology.invalidateRoutes()
-        forgetCascade()
     }
 
     /// Forgets which exchanges were deleted with their last binding. Only a single node journals these deletions. In a

@@ -44,8 +44,8 @@ extension Node {
 
     /// Converts the wall clock's milliseconds since 1970 to nanoseconds of the node's own clock.
     func nanoseconds(ofWall milliseconds: UInt64) -> UInt64 {
-        let (nanoseconds, isTooLate) = milliseconds.multipliedReportingOverflow(by: 1_000_000)
-        guard !isTooLate else { return .max }
+        let (nanoseconds, didOverflow) = milliseconds.multipliedReportingOverflow(by: 1_000_000)
+        guard !didOverflow else { return .max }
         return nanoseconds > configuration.clockOffset ? nanoseconds - configuration.clockOffset : 0
     }
 
@@ -101,7 +101,7 @@ extension Node {
     func removeLost(of node: UInt32, before incarnation: UInt64) {
         for host in topology.sortedVirtualHosts {
             for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) where !queue.isDurable {
-                guard let declared = queue.home, declared.node == node, declared.incarnation < incarnation
+                guard let home = queue.home, home.node == node, home.incarnation < incarnation
                 else { continue }
                 host.removeQueue(queue.name)
                 topology.invalidateRoutes()

@@ -26,26 +26,30 @@ extension ClusterMember {
     /// client is connected to, or with "balanced" whichever of the members' nodes leads the fewest queues.
     func firstLeader(of settings: QueueDefinition, in node: Node) -> QueueHome {
         guard settings.arguments[QuorumSettings.leaderLocator]?.text == "balanced" else { return home }
-        var counts: [UInt32: Int] = [:]
+        var leaderCounts: [UInt32: Int] = [:]
         for queue in node.quorum.sorted {
-            if let leader = queue.member?.leader { counts[leader, default: 0] += 1 }
+            if let leader = queue.member?.leader { leaderCounts[leader, default: 0] += 1 }
         }
-        let homes = (upHomes + [home]).filter { settings.members.contains($0.node) }
-        return homes.min { (counts[$0.node] ?? 0, $0.node) < (counts[$1.node] ?? 0, $1.node) } ?? home
+        let candidates = (upHomes + [home]).filter { settings.members.contains($0.node) }
+        // If several nodes lead equally few queues, the one with the lowest number is chosen.
+        let leastBusyHome = candidates.min {
+            (leaderCounts[$0.node] ?? 0, $0.node) < (leaderCounts[$1.node] ?? 0, $1.node)
+        }
+        return leastBusyHome ?? home
     }
 
     /// Chooses the home of a queue that is declared through this node. Only nodes that are up can be chosen.
     func home(of settings: QueueDefinition, in node: Node) -> QueueHome {
-        let homes = (upHomes + [home]).sorted { $0.node < $1.node }
+        let candidates = (upHomes + [home]).sorted { $0.node < $1.node }
         switch QueueLocator(settings) {
         case .clientLocal: return home
-        case .random: return homes[node.randomNumber(below: homes.count)]
+        case .random: return candidates[node.randomNumber(below: candidates.count)]
         case .minMasters:
-            var counts: [UInt32: Int] = [:]
+            var queueCounts: [UInt32: Int] = [:]
             for queue in node.topology.queues.slots {
-                if let home = queue?.home { counts[home.node, default: 0] += 1 }
+                if let home = queue?.home { queueCounts[home.node, default: 0] += 1 }
             }
-            return homes.min { counts[$0.node, default: 0] < counts[$1.node, default: 0] } ?? home
+            return candidates.min { queueCounts[$0.node, default: 0] < queueCounts[$1.node, default: 0] } ?? home
         }
     }
 }

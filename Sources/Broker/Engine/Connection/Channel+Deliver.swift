@@ -28,6 +28,7 @@ extension Channel {
         // body frame. Each frame has 8 bytes of framing.
         let tagBytes = consumer.encodedTag.count
         let keyBytes = MessageRecord.visibleKeyBytes(of: bytes, shape)
+        // The method id takes 4 bytes. The delivery tag and the redelivered flag take 9.
         let methodBytes = tagBytes &+ keyBytes &+ (4 + 9)
         let isOneFrame = shape.bodyBytes <= Int(connection.frameMax) - 8 && !shape.isChunked
         let bodyFrameBytes = isOneFrame && shape.bodyBytes > 0 ? shape.bodyBytes &+ 8 : 0
@@ -105,11 +106,11 @@ extension Channel {
             if entry.relay == nil { channelUnacked &+= 1 }
         }
         node.noteDelivered(entry, of: queue)
-        var held = node.store.entryToHold(entry)
-        held.flags |= queue.termFlag
+        var heldEntry = node.store.entryToHold(entry)
+        heldEntry.flags |= queue.termFlag
         unacked.append(
             UnackedDelivery(
-                tag: lastDeliveryTag, entry: held, queue: Unmanaged.passUnretained(queue),
+                tag: lastDeliveryTag, entry: heldEntry, queue: Unmanaged.passUnretained(queue),
                 consumer: consumer.map { Unmanaged.passUnretained($0) },
                 deliveredAt: UInt32(truncatingIfNeeded: node.now.nanoseconds / 1_000_000_000)))
     }
@@ -187,43 +188,45 @@ extension Channel {
     /// Writes body frames while there is room; returns whether the body is all written.
     @discardableResult
     func continueBody() -> Bool {
-        guard var cursor = sending else { return true }
-        let bytes = UnsafeRawPointer(node.store.memory.bytes(of: cursor.record))
-        let largest = Int(connection.frameMax) - 8
-        while cursor.sent < cursor.shape.bodyBytes, connection.hasRoom {
-            var count = min(largest, cursor.shape.bodyBytes - cursor.sent)
+        guard var progress = sending else { return true }
+        let bytes = UnsafeRawPointer(node.store.memory.bytes(of: progress.record))
+        // Each frame has 8 bytes of framing.
+        let maxPayloadBytes = Int(connection.frameMax) - 8
+        while progress.sent < progress.shape.bodyBytes, connection.hasRoom {
+            var count = min(maxPayloadBytes, progress.shape.bodyBytes - progress.sent)
             let source: UnsafeRawPointer
-            if cursor.shape.isChunked {
-                let offset = cursor.sent % Limits.chunkBytes
-                let index = cursor.sent / Limits.chunkBytes
+            if progress.shape.isChunked {
+                let offset = progress.sent % Limits.chunkBytes
+                let index = progress.sent / Limits.chunkBytes
+                // If memory is short, free the previous chunk now that it has been sent.
                 if offset == 0, index > 0, node.store.isEvicting {
-                    node.store.bodies.evictChunk(index - 1, of: cursor.record, cursor.shape)
+                    node.store.bodies.evictChunk(index - 1, of: progress.record, progress.shape)
                 }
-                guard !cursor.isFetching,
+                guard !progress.isFetching,
                     let chunk = node.store.bodies.chunkMemory(
-                        index, of: cursor.record, cursor.shape, ready: { [self] _ in chunkWasRead() })
+                        index, of: progress.record, progress.shape, ready: { [self] _ in chunkWasRead() })
                 else {
-                    cursor.isFetching = true
+                    progress.isFetching = true
                     break
                 }
                 count = min(count, Limits.chunkBytes - offset)
                 source = UnsafeRawPointer(node.store.memory.bytes(of: chunk)) + offset
             } else {
-                source = bytes + cursor.shape.bodyOffset + cursor.sent
+                source = bytes + progress.shape.bodyOffset + progress.sent
             }
             connection.outbound.writeFrame(.body, channel: number) { writer in
                 writer.write(UnsafeRawBufferPointer(start: source, count: count))
             }
-            cursor.sent += count
+            progress.sent += count
         }
         // A disk read above may have failed synchronously, which ends the channel and clears `sending`.
         guard sending != nil else { return true }
-        let isDone = cursor.sent == cursor.shape.bodyBytes && connection.hasRoom
+        let isDone = progress.sent == progress.shape.bodyBytes && connection.hasRoom
         if isDone {
             sending = nil
-            node.store.release(cursor.record)
+            node.store.release(progress.record)
         } else {
-            sending = cursor
+            sending = progress
         }
         return isDone
     }

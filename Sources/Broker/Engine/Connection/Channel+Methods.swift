@@ -16,7 +16,7 @@ extension Channel {
         guard let id = MethodID(payload: frame.payload) else {
             throw ProtocolException(.syntaxError, "method frame without a method")
         }
-        let previous = currentMethod
+        let previousMethod = currentMethod
         currentMethod = id
         connection.noteMethod(isPublish: id == BasicPublish.id, on: number)
         switch id {
@@ -29,7 +29,7 @@ extension Channel {
         case RelayMark.id where connection.isRelay:
             try receiveRelayMark(frame.payload)
         default:
-            try receive(connection.decode(frame.payload).withoutLineFeeds, after: previous)
+            try receive(connection.decode(frame.payload).withoutLineFeeds, after: previousMethod)
         }
         return frame.byteCount
     }
@@ -40,10 +40,11 @@ extension Channel {
         guard let tag = arguments.uint64(.big), let bits = arguments.uint8(), arguments.remaining == 0 else {
             throw ProtocolException(.frameError, "basic.ack with arguments that cannot be read")
         }
-        try settle(tag, multiple: bits & 1 != 0, .ack)
+        let isMultiple = bits & 1 != 0
+        try settle(tag, multiple: isMultiple, .ack)
     }
 
-    private func receive(_ method: Method, after previous: MethodID?) throws(ProtocolException) {
+    private func receive(_ method: Method, after previousMethod: MethodID?) throws(ProtocolException) {
         switch method {
         case .channelOpen:
             throw ProtocolException(.channelError, "second 'channel.open' seen")
@@ -85,20 +86,20 @@ extension Channel {
             let binding = try binding(of: unbind.queue, unbind.routingKey, unbind.arguments)
             ask(.unbind(exchange: unbind.exchange, binding), for: method, noWait: false)
         case .queuePurge(let purge):
-            ask(.purgeQueue(name: try named(purge.queue)), for: method, noWait: purge.noWait)
+            ask(.purgeQueue(name: try resolveQueueName(purge.queue)), for: method, noWait: purge.noWait)
         case .queueDelete(let delete):
             ask(
                 .deleteQueue(
-                    name: try named(delete.queue), ifUnused: delete.ifUnused, ifEmpty: delete.ifEmpty),
+                    name: try resolveQueueName(delete.queue), ifUnused: delete.ifUnused, ifEmpty: delete.ifEmpty),
                 for: method, noWait: delete.noWait)
         case .basicQos(let qos):
             try receive(qos)
         case .basicConsume(let consume):
             try receive(consume)
         case .basicCancel(let cancel):
-            receive(cancel, isAfterPublish: previous == BasicPublish.id)
+            receive(cancel, isAfterPublish: previousMethod == BasicPublish.id)
         case .basicGet(let get):
-            ask(.get(queue: try named(get.queue), noAck: get.noAck), for: method, noWait: false)
+            ask(.get(queue: try resolveQueueName(get.queue), noAck: get.noAck), for: method, noWait: false)
         case .basicNack(let nack):
             try settle(nack.deliveryTag, multiple: nack.multiple, nack.requeue ? .requeue : .discard)
         case .basicReject(let reject):
@@ -181,15 +182,15 @@ extension Channel {
     }
 
     private func receive(_ consume: BasicConsume) throws(ProtocolException) {
-        if !consume.consumerTag.isEmpty, let known = consumer(consume.consumerTag) {
-            guard known.queue.isDeleted else {
+        if !consume.consumerTag.isEmpty, let oldConsumer = consumer(consume.consumerTag) {
+            guard oldConsumer.queue.isDeleted else {
                 throw ProtocolException(.notAllowed, "attempt to reuse consumer tag '\(consume.consumerTag)'")
             }
             // The tag may be reused, because the old consumer's queue is deleted. The client learned of the deletion
             // before this channel cancelled that consumer, so cancel it now.
-            queueDeleted(under: known)
+            queueDeleted(under: oldConsumer)
         }
-        let queue = try named(consume.queue)
+        let queue = try resolveQueueName(consume.queue)
         var consume = consume
         if consume.consumerTag.isEmpty { consume.consumerTag = node.uniqueName(prefix: "amq.ctag-") }
         guard queue != DirectReplyTo.name else { return try consumeReplies(consume) }
@@ -221,12 +222,12 @@ extension Channel {
     func queueDeleted(under consumer: Consumer) {
         let hasStarted = self.consumer(consumer.tag) === consumer
         stop(consumer)
-        // If the consumer has not started, a long body is delaying its `basic.consume-ok`, and the notice is sent after
-        // that.
-        if hasStarted { noteEnd(of: consumer) }
+        // A consumer that has not started is still waiting for its `basic.consume-ok`, behind a large message body. In
+        // that case `reply(to:_:noWait:)` tells the client later.
+        if hasStarted { notifyCancellation(of: consumer) }
     }
 
-    private func noteEnd(of consumer: Consumer) {
+    private func notifyCancellation(of consumer: Consumer) {
         guard connection.hasCapability("consumer_cancel_notify") else { return }
         cancelNotices.append(consumer.tag)
         sendCancelNotices()
@@ -259,7 +260,7 @@ extension Channel {
         case (.basicConsume, .consuming(let consumer, _)) where consumer.isCancelled:
             // The consumer ended while a long body delayed the answer.
             if !noWait { connection.send(BasicConsumeOK(consumerTag: consumer.tag), on: number) }
-            noteEnd(of: consumer)
+            notifyCancellation(of: consumer)
         case (.basicConsume, .consuming(let consumer, _)):
             add(consumer)
             if !noWait { connection.send(BasicConsumeOK(consumerTag: consumer.tag), on: number) }
@@ -298,7 +299,7 @@ extension Channel {
     // MARK: Names
 
     /// Resolves a method's queue name. An empty name stands for the last queue declared on the channel.
-    private func named(_ queue: String) throws(ProtocolException) -> String {
+    private func resolveQueueName(_ queue: String) throws(ProtocolException) -> String {
         guard queue.isEmpty else { return queue }
         guard !currentQueue.isEmpty else { throw ProtocolException(.notFound, "no previously declared queue") }
         return currentQueue
@@ -309,7 +310,7 @@ extension Channel {
     private func binding(
         of queue: String, _ key: String, _ arguments: FieldTable
     ) throws(ProtocolException) -> Binding {
-        let name = try named(queue)
+        let name = try resolveQueueName(queue)
         let routingKey = key.isEmpty && queue.isEmpty ? name : key
         return Binding(destination: .queue(name), routingKey: Array(routingKey.utf8), arguments: arguments)
     }

@@ -70,7 +70,8 @@ extension Channel {
     }
 
     func apply(_ settlement: Settlement, to delivery: UnackedDelivery) {
-        if !delivery.queue.takeUnretainedValue().forward(settlement, of: delivery, on: self) { noteLost(settlement) }
+        let tookEffect = delivery.queue.takeUnretainedValue().forward(settlement, of: delivery, on: self)
+        if !tookEffect { noteLost(settlement) }
         conclude(settlement, of: delivery)
     }
 
@@ -82,7 +83,8 @@ extension Channel {
             consumer.unacked -= 1
             if delivery.entry.relay == nil {
                 channelUnacked -= 1
-                if channelPrefetch > 0, channelUnacked == channelPrefetch - 1 { resumeConsumers() }
+                let wasAtChannelLimit = channelPrefetch > 0 && channelUnacked == channelPrefetch - 1
+                if wasAtChannelLimit { resumeConsumers() }
             }
             if consumer.isCancelled {
                 if consumer.unacked == 0 {
@@ -105,8 +107,9 @@ extension Channel {
     /// timeout).
     func checkDeliveryAcks(timeout milliseconds: UInt64) {
         guard phase == .open, let oldest = unacked.oldest else { return }
-        let age = UInt32(truncatingIfNeeded: node.now.nanoseconds / 1_000_000_000) &- oldest.deliveredAt
-        guard UInt64(age) * 1000 > milliseconds else { return }
+        let ageSeconds = UInt32(truncatingIfNeeded: node.now.nanoseconds / 1_000_000_000) &- oldest.deliveredAt
+        guard UInt64(ageSeconds) * 1000 > milliseconds else { return }
+        // No method has caused this error, so `channel.close` must not name one.
         currentMethod = nil
         fail(
             ProtocolException(
@@ -121,7 +124,7 @@ extension Channel {
     func limitChannel(to count: Int) {
         channelPrefetch = count
         for relay in connection.sortedRelays {
-            if let inner = relay.known(reference) { relay.limit(inner, to: count) }
+            if let relayChannel = relay.known(reference) { relay.limit(relayChannel, to: count) }
         }
         resumeConsumers()
     }

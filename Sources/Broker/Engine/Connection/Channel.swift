@@ -21,12 +21,13 @@ final class Channel {
     @exclusivity(unchecked) var waiting: Waiting?
     /// Bind methods that have been applied and whose replies wait for the disk. The client may send more binds
     /// meanwhile.
-    @exclusivity(unchecked) private var unanswered = Deque<Method>()
+    @exclusivity(unchecked) private var unansweredBinds = Deque<Method>()
     /// Answers that came while a long body was going out.
     private var heldAnswers = Deque<NodeAnswer>()
-    /// Incoming frames that are held back while the channel is suspended. The first `heldUsed` bytes have been handled.
-    @exclusivity(unchecked) private var held = WireWriter(capacity: 64)
-    @exclusivity(unchecked) private var heldUsed = 0
+    /// Incoming frames that are held back while the channel is suspended. The first `handledBytes` bytes have been
+    /// handled.
+    @exclusivity(unchecked) private var heldFrames = WireWriter(capacity: 64)
+    @exclusivity(unchecked) private var handledBytes = 0
     private var isReplaying = false
 
     /// Prefetch limit of each consumer started from now on; 0 means no limit.
@@ -107,7 +108,7 @@ final class Channel {
 
     /// Memory that the channel uses, without the messages themselves.
     var residentBytes: Int {
-        unacked.residentBytes + held.count + (transaction?.residentBytes ?? 0)
+        unacked.residentBytes + heldFrames.count + (transaction?.residentBytes ?? 0)
     }
 
     var isSuspended: Bool { waiting != nil || sending != nil }
@@ -132,10 +133,10 @@ final class Channel {
     }
 
     /// Whether the channel has held-back frames that it must still handle.
-    var holdsFrames: Bool { phase == .open && heldUsed < held.count }
+    var holdsFrames: Bool { phase == .open && handledBytes < heldFrames.count }
 
     /// Whether a request of this channel has not been answered yet.
-    var isAwaitingAnswer: Bool { waiting != nil || !unanswered.isEmpty }
+    var isAwaitingAnswer: Bool { waiting != nil || !unansweredBinds.isEmpty }
 
     /// Cuts off a long body and handles the frames that were held back, because the client has asked to close.
     func finishBeforeClose() {
@@ -157,14 +158,14 @@ final class Channel {
     /// when the frame must be offered again later.
     /// - Throws: An exception that closes the connection. One that only closes the channel is handled here.
     func receive(_ frame: ParsedFrame, rest: UnsafeRawBufferPointer) throws(ProtocolException) -> Int? {
-        if !mayHandle(frame) || heldUsed < held.count { return hold(frame, rest) }
+        if !mayHandle(frame) || handledBytes < heldFrames.count { return hold(frame, rest) }
         return try handle(frame, rest)
     }
 
     private func mayHandle(_ frame: ParsedFrame) -> Bool {
         guard !isSuspended else { return false }
         // While replies to binds are pending, only further binds may be handled.
-        guard !unanswered.isEmpty, phase == .open else { return true }
+        guard !unansweredBinds.isEmpty, phase == .open else { return true }
         guard frame.type == .method, let id = MethodID(payload: frame.payload) else { return false }
         return id == QueueBind.id || id == ExchangeBind.id
     }
@@ -204,7 +205,7 @@ final class Channel {
             connection.pauseReading()
             return nil
         }
-        held.write(UnsafeRawBufferPointer(rebasing: rest[..<frame.byteCount]))
+        heldFrames.write(UnsafeRawBufferPointer(rebasing: rest[..<frame.byteCount]))
         connection.heldBackBytes += frame.byteCount
         return frame.byteCount
     }
@@ -215,49 +216,50 @@ final class Channel {
         guard !isReplaying else { return }
         isReplaying = true
         defer { isReplaying = false }
-        while heldUsed < held.count, !isSuspended, phase != .ended {
-            let rest = UnsafeRawBufferPointer(rebasing: held.bytes[heldUsed...])
+        while handledBytes < heldFrames.count, !isSuspended, phase != .ended {
+            let rest = UnsafeRawBufferPointer(rebasing: heldFrames.bytes[handledBytes...])
             do throws(ProtocolException) {
                 // Parsing cannot fail, because the frames were complete and valid when they were held back.
                 guard let frame = try? FrameParser.next(rest, maxFrameSize: 0), mayHandle(frame) else { break }
-                guard let used = try handle(frame, rest) else { break }
-                heldUsed += used
-                connection.heldBackBytes -= used
+                guard let usedBytes = try handle(frame, rest) else { break }
+                handledBytes += usedBytes
+                connection.heldBackBytes -= usedBytes
             } catch {
                 dropHeld()
                 connection.fail(error)
             }
         }
         if phase == .ended { dropHeld() }
-        if heldUsed == held.count {
-            held.reset()
-            held.shrink(to: 64)
-            heldUsed = 0
+        if handledBytes == heldFrames.count {
+            heldFrames.reset()
+            heldFrames.shrink(to: 64)
+            handledBytes = 0
         }
-        if heldUsed > Limits.heldBackCompactionBytes {
+        if handledBytes > Limits.heldBackCompactionBytes {
             // Free the handled frames, or the buffer would only grow.
-            let rest = Array(held.bytes[heldUsed...])
-            held.reset()
-            rest.withUnsafeBytes { held.write($0) }
-            heldUsed = 0
+            let rest = Array(heldFrames.bytes[handledBytes...])
+            heldFrames.reset()
+            rest.withUnsafeBytes { heldFrames.write($0) }
+            handledBytes = 0
         }
         if connection.heldBackBytes < Limits.heldBackResumeBytes { connection.resumeReading() }
         connection.checkQuiet()
     }
 
     private func dropHeld() {
-        connection.heldBackBytes -= held.count - heldUsed
-        heldUsed = held.count
+        connection.heldBackBytes -= heldFrames.count - handledBytes
+        handledBytes = heldFrames.count
     }
 
     /// The memory held by work that only the client can finish, and the size of the largest message in that work. This
     /// covers held-back frames, a partly received message and an open transaction.
     var unfinished: (bytes: Int, largestMessage: Int) {
-        let message = assembly?.heldBytes ?? 0
-        let bytes = held.count - heldUsed + message
-        guard let transaction else { return (bytes, message) }
+        let partialMessageBytes = assembly?.heldBytes ?? 0
+        let bytes = heldFrames.count - handledBytes + partialMessageBytes
+        guard let transaction else { return (bytes, partialMessageBytes) }
         return (
-            bytes + transaction.residentBytes + transaction.messageBytes, max(message, transaction.largestMessage)
+            bytes + transaction.residentBytes + transaction.messageBytes,
+            max(partialMessageBytes, transaction.largestMessage)
         )
     }
 
@@ -292,7 +294,7 @@ final class Channel {
     /// binds meanwhile, so that they can share one disk write.
     func bound() {
         guard case .request(let method, noWait: false)? = waiting else { return }
-        unanswered.append(method)
+        unansweredBinds.append(method)
         waiting = nil
     }
 
@@ -304,13 +306,13 @@ final class Channel {
             return
         }
         let method: Method
-        var isSilent = false
-        if let first = unanswered.popFirst() {
-            method = first
+        var isNoWait = false
+        if let bind = unansweredBinds.popFirst() {
+            method = bind
         } else {
-            guard case .request(let asked, let noWait)? = waiting else { return }
-            method = asked
-            isSilent = noWait
+            guard case .request(let requestMethod, let noWait)? = waiting else { return }
+            method = requestMethod
+            isNoWait = noWait
             waiting = nil
         }
         currentMethod = method.id
@@ -321,7 +323,7 @@ final class Channel {
             }
             fail(exception)
         } else {
-            reply(to: method, answer, noWait: isSilent)
+            reply(to: method, answer, noWait: isNoWait)
         }
         replay()
     }
@@ -347,9 +349,11 @@ final class Channel {
             return sendClose(close)
         }
         if !isMuted, !lastDeliveries.isEmpty {
-            let waiting = lastDeliveries
+            let deliveries = lastDeliveries
             lastDeliveries = []
-            for last in waiting { withExtendedLifetime(last.queue) { deliverLast(last.entry, to: last.consumer) } }
+            for delivery in deliveries {
+                withExtendedLifetime(delivery.queue) { deliverLast(delivery.entry, to: delivery.consumer) }
+            }
             // If one of them has a long body too, the rest waits for its end.
             guard sending == nil else { return }
         }
@@ -367,9 +371,8 @@ final class Channel {
         while sending == nil, let answer = heldAnswers.popFirst() {
             if case .got(let entry, let queue) = answer {
                 queue.pendingGets -= 1
-                if queue.mirroring != nil, !queue.isLocal, !entry.isRelayed,
-                    case .request(.basicGet(let get), _)? = waiting
-                {
+                let hasLeaderMoved = queue.mirroring != nil && !queue.isLocal && !entry.isRelayed
+                if hasLeaderMoved, case .request(.basicGet(let get), _)? = waiting {
                     // Leadership has moved to another node, which now has the message, so repeat the `basic.get`.
                     queue.putBack(entry)
                     node.submit(
@@ -429,7 +432,7 @@ final class Channel {
     private func sendClose(_ close: ChannelClose) {
         connection.send(close, on: number)
         // The channel may have been suspended. Handle its held frames, or `channel.close-ok` waits behind them.
-        if heldUsed < held.count { replay() }
+        if handledBytes < heldFrames.count { replay() }
     }
 
     /// Ends the channel because the client or the connection has closed it.
@@ -447,8 +450,8 @@ final class Channel {
     /// Releases the channel's consumers, unacknowledged deliveries and partly received publish. Only a long body that
     /// is being sent remains.
     private func release() {
-        var committing: TransactionEnd?
-        if case .ending(let end)? = waiting, end.isCommit { committing = end }
+        var runningCommit: TransactionEnd?
+        if case .ending(let end)? = waiting, end.isCommit { runningCommit = end }
         waiting = nil
         // A commit that has begun continues without its channel, so that it stays atomic.
         if let end = heldEnd { node.later(.endTransaction(end)) }
@@ -458,22 +461,22 @@ final class Channel {
             node.later(.endTransaction(TransactionEnd(transaction, isCommit: false, of: reference)))
         }
         transaction = nil
-        unanswered.removeAll()
+        unansweredBinds.removeAll()
         while let answer = heldAnswers.popFirst() {
             guard case .got(let entry, let queue) = answer else { continue }
             queue.pendingGets -= 1
             queue.putBack(entry)
         }
         // order-free: an array
-        for last in lastDeliveries { node.store.release(last.entry.record) }
+        for delivery in lastDeliveries { node.store.release(delivery.entry.record) }
         lastDeliveries = []
         settleDecidedOnOtherNodes()
         if !connection.relays.isEmpty {
             // A commit keeps the relays that it still needs.
-            for relay in connection.sortedRelays where committing?.keep(relay) != true { relay.end(reference) }
+            for relay in connection.sortedRelays where runningCommit?.keep(relay) != true { relay.end(reference) }
         }
-        committing?.channelEnds(unacked, in: node)
-        giveBack(exceptPending: committing != nil)
+        runningCommit?.channelEnds(unacked, in: node)
+        giveBack(exceptPending: runningCommit != nil)
         node.quorum.channelEnded(reference)
         if let assembly { assembly.abandon(in: node) }
         assembly = nil
@@ -486,9 +489,9 @@ final class Channel {
 
     /// Ends the consumers, and gives the unacknowledged deliveries back to their queues.
     func giveBack(exceptPending: Bool = false) {
-        let ending = consumers.all
-        node.cancel(ending)
-        node.giveBack(&unacked, keeping: ending + cancelledConsumers.all, exceptPending: exceptPending)
+        let activeConsumers = consumers.all
+        node.cancel(activeConsumers)
+        node.giveBack(&unacked, keeping: activeConsumers + cancelledConsumers.all, exceptPending: exceptPending)
         consumers.removeAll()
         consumersByTag.removeAll()
         replyQueue = nil

@@ -109,9 +109,9 @@ extension Connection {
     private func logIn(_ startOK: ConnectionStartOK) throws(ProtocolException) {
         clientProperties = startOK.clientProperties
         if startOK.mechanism == Self.external, let tls { return logIn(by: tls) }
-        let found = try LoginCredentials(startOK)
-        guard let credentials = found, node.accepts(credentials, isFromThisMachine: isFromThisMachine)
-        else { return refuse(found?.user ?? "", mechanism: startOK.mechanism) }
+        let parsedCredentials = try LoginCredentials(startOK)
+        guard let credentials = parsedCredentials, node.accepts(credentials, isFromThisMachine: isFromThisMachine)
+        else { return refuse(parsedCredentials?.user ?? "", mechanism: startOK.mechanism) }
         admit(credentials.user, mechanism: startOK.mechanism)
     }
 
@@ -128,12 +128,12 @@ extension Connection {
 
     /// Refuses a login, after a delay that grows with each failure.
     func refuse(_ name: String, mechanism: String) {
-        let wait = node.failedLogins.note(name, from: address, at: node.now.nanoseconds / 1_000_000)
+        let delayMilliseconds = node.failedLogins.note(name, from: address, at: node.now.nanoseconds / 1_000_000)
         let exception = ProtocolException(
             .accessRefused,
             "Login was refused using authentication mechanism \(mechanism). For details see the broker logfile.")
         node.report(.loginRefused(user: name, address: address))
-        refusal = (exception, node.now.advanced(milliseconds: wait))
+        refusal = (exception, node.now.advanced(milliseconds: delayMilliseconds))
         node.watch(self)
     }
 
@@ -242,25 +242,25 @@ extension Connection {
         // If the client has asked to close and `closeDeadline` has passed, complete the close now.
         checkQuiet()
         guard phase == .open else { return nil }
-        let closing = closeDeadline.flatMap { $0 > now ? $0 : nil }
-        guard heartbeatSeconds > 0 else { return closing }
-        let interval = UInt64(heartbeatSeconds) * 1000
+        let pendingCloseDeadline = closeDeadline.flatMap { $0 > now ? $0 : nil }
+        guard heartbeatSeconds > 0 else { return pendingCloseDeadline }
+        let intervalMilliseconds = UInt64(heartbeatSeconds) * 1000
         // While reading is paused the client does not count as silent.
         if isReadingPaused { lastReceived = now }
-        if now.milliseconds(since: lastReceived) >= interval * 2 {
+        if now.milliseconds(since: lastReceived) >= intervalMilliseconds * 2 {
             reportClose("it has said nothing for \(2 * UInt64(heartbeatSeconds)) s")
             close()
             return nil
         }
-        if now.milliseconds(since: lastSent) >= interval / 2 {
+        if now.milliseconds(since: lastSent) >= intervalMilliseconds / 2 {
             outbound.writeHeartbeat()
             lastSent = now
             node.noteDirty(self)
         }
         let nextHeartbeatCheck = min(
-            lastSent.advanced(milliseconds: max(interval / 2, 1)),
-            lastReceived.advanced(milliseconds: interval * 2))
-        return min(nextHeartbeatCheck, closing ?? nextHeartbeatCheck)
+            lastSent.advanced(milliseconds: max(intervalMilliseconds / 2, 1)),
+            lastReceived.advanced(milliseconds: intervalMilliseconds * 2))
+        return min(nextHeartbeatCheck, pendingCloseDeadline ?? nextHeartbeatCheck)
     }
 }
 
@@ -274,6 +274,7 @@ struct LoginCredentials {
     init?(_ startOK: ConnectionStartOK) throws(ProtocolException) {
         switch startOK.mechanism {
         case "PLAIN":
+            // Zero bytes separate the three parts: an authorization identity, the user and the password.
             let parts = startOK.response.split(separator: 0, maxSplits: 2, omittingEmptySubsequences: false)
             guard parts.count == 3 else { return nil }
             user = String(decoding: parts[1], as: UTF8.self)

@@ -48,7 +48,7 @@ package final class Connection {
 
     private(set) var channels: [UInt16: Channel] = [:]
     /// The channel that received the last frame, cached to avoid a dictionary lookup per frame.
-    @exclusivity(unchecked) private var latest: Channel?
+    @exclusivity(unchecked) private var cachedChannel: Channel?
     private var openings: UInt64 = 0
 
     /// Seconds between heartbeats, as negotiated; 0 for no heartbeats.
@@ -76,7 +76,7 @@ package final class Connection {
     var failingMethod: MethodID?
     /// Consumers that wait for room in the outbound buffer. When the list grows beyond `stalledLimit`, cancelled
     /// consumers are removed from it.
-    private var stalled: [Consumer] = []
+    private var stalledConsumers: [Consumer] = []
     private var stalledLimit = Limits.stalledConsumers
     /// Relays to other nodes whose queues the client uses, by node.
     var relays: [UInt32: Relay] = [:]
@@ -135,20 +135,20 @@ package final class Connection {
         guard refusal == nil else { return bytes.count }
         // While the connection closes, more bytes must not extend its time limit.
         if phase != .closing { lastReceived = node.now }
-        var used = 0
+        var usedBytes = 0
         do throws(ProtocolException) {
-            if phase == .awaitingProtocolHeader { used = try receiveProtocolHeader(bytes) }
-            while used < bytes.count, phase != .awaitingProtocolHeader, phase != .closed || awaitsHangUp {
-                let rest = UnsafeRawBufferPointer(rebasing: bytes[used...])
+            if phase == .awaitingProtocolHeader { usedBytes = try receiveProtocolHeader(bytes) }
+            while usedBytes < bytes.count, phase != .awaitingProtocolHeader, phase != .closed || awaitsHangUp {
+                let rest = UnsafeRawBufferPointer(rebasing: bytes[usedBytes...])
                 guard let count = try receiveFrame(rest) else { break }
-                used += count
+                usedBytes += count
             }
         } catch {
             fail(error, method: failingMethod)
         }
-        if phase == .closed, !awaitsHangUp { used = bytes.count }
+        if phase == .closed, !awaitsHangUp { usedBytes = bytes.count }
         node.noteDirty(self)
-        return used
+        return usedBytes
     }
 
     /// Handles the frame at the start of `bytes`; nil when it is not complete or may not be read yet.
@@ -161,12 +161,12 @@ package final class Connection {
             throw frameException(error, bytes)
         }
         if phase != .open { return try receiveBeforeOpen(frame) }
-        if let channel = latest, channel.number == frame.channel {
+        if let channel = cachedChannel, channel.number == frame.channel {
             return try channel.receive(frame, rest: bytes)
         }
         guard frame.channel != 0 else { return try receiveOnChannelZero(frame) }
         guard let channel = channels[frame.channel] else { return try openChannel(frame) }
-        latest = channel
+        cachedChannel = channel
         return try channel.receive(frame, rest: bytes)
     }
 
@@ -191,7 +191,7 @@ package final class Connection {
         let channel = Channel(number: frame.channel, opening: openings, connection: self)
         channels[frame.channel] = channel
         recount()
-        latest = channel
+        cachedChannel = channel
         send(ChannelOpenOK(), on: frame.channel)
         return frame.byteCount
     }
@@ -252,16 +252,16 @@ package final class Connection {
         node.noteDirty(self)
         guard !consumer.isStalled else { return }
         consumer.isStalled = true
-        stalled.append(consumer)
-        guard stalled.count > stalledLimit else { return }
+        stalledConsumers.append(consumer)
+        guard stalledConsumers.count > stalledLimit else { return }
         // Remove cancelled consumers, or a client that keeps starting and cancelling consumers without reading would
         // grow the list forever.
-        stalled.removeAll { $0.isCancelled }
-        stalledLimit = max(Limits.stalledConsumers, 2 * stalled.count)
+        stalledConsumers.removeAll { $0.isCancelled }
+        stalledLimit = max(Limits.stalledConsumers, 2 * stalledConsumers.count)
     }
 
     /// How many consumers wait for room, cancelled ones included; for tests.
-    var stalledCount: Int { stalled.count }
+    var stalledCount: Int { stalledConsumers.count }
 
     /// Remembers that a relay has deliveries which wait for room.
     func noteStalled(_ relay: Relay) {
@@ -275,17 +275,17 @@ package final class Connection {
     /// Lets consumers that waited for room take their turns again.
     func resumeStalled() {
         if !stalledRelays.isEmpty, hasRoom {
-            let waiting = stalledRelays
+            let waitingRelays = stalledRelays
             stalledRelays.removeAll()
             // The first relay filled the buffer last time, so now it goes last.
-            for relay in waiting.dropFirst() + waiting.prefix(1) where !relay.isOver { relay.resume() }
+            for relay in waitingRelays.dropFirst() + waitingRelays.prefix(1) where !relay.isOver { relay.resume() }
         }
-        guard !stalled.isEmpty, hasRoom else { return }
+        guard !stalledConsumers.isEmpty, hasRoom else { return }
         // Consumers that got no delivery last time go first. Otherwise the same consumers would fill the buffer every
         // time.
-        let waiting = stalled.filter { !$0.wasServed } + stalled.filter(\.wasServed)
-        stalled.removeAll(keepingCapacity: true)
-        for consumer in waiting {
+        let waitingConsumers = stalledConsumers.filter { !$0.wasServed } + stalledConsumers.filter(\.wasServed)
+        stalledConsumers.removeAll(keepingCapacity: true)
+        for consumer in waitingConsumers {
             consumer.isStalled = false
             consumer.wasServed = false
             // A cancelled consumer may have outlived its queue.
@@ -309,9 +309,10 @@ package final class Connection {
     /// only wait for answers no longer delay it.
     func checkQuiet() {
         guard isCloseAsked, phase == .open else { return }
-        let isLate = closeDeadline.map { $0 <= node.now } ?? false
+        let isPastDeadline = closeDeadline.map { $0 <= node.now } ?? false
         // order-free: whether there is any
-        guard !channels.values.contains(where: { isLate ? $0.holdsFrames : $0.isBusy }) else { return }
+        let hasWorkLeft = channels.values.contains { isPastDeadline ? $0.holdsFrames : $0.isBusy }
+        guard !hasWorkLeft else { return }
         closeChannels()
         send(ConnectionCloseOK(), on: 0)
         close()
@@ -341,8 +342,8 @@ package final class Connection {
     /// Breaks the references between the connection and its channels.
     func dissolve() {
         channels.removeAll()
-        latest = nil
-        stalled.removeAll()
+        cachedChannel = nil
+        stalledConsumers.removeAll()
         stalledRelays.removeAll()
         sendingBodies.removeAll()
         confirming.removeAll()
@@ -350,7 +351,7 @@ package final class Connection {
 
     func forget(_ channel: Channel) {
         if channels[channel.number] === channel { channels[channel.number] = nil }
-        if latest === channel { latest = nil }
+        if cachedChannel === channel { cachedChannel = nil }
         if counted.connections > 0 { recount() }
     }
 
@@ -364,13 +365,13 @@ package final class Connection {
 
     /// The sum of `Channel.unfinished` over all channels, and the largest message among them.
     var unfinished: (bytes: Int, largestMessage: Int) {
-        var all = (bytes: 0, largestMessage: 0)
+        var total = (bytes: 0, largestMessage: 0)
         for channel in channels.values {  // order-free: a sum and a maximum
             let unfinished = channel.unfinished
-            all.bytes += unfinished.bytes
-            all.largestMessage = max(all.largestMessage, unfinished.largestMessage)
+            total.bytes += unfinished.bytes
+            total.largestMessage = max(total.largestMessage, unfinished.largestMessage)
         }
-        return all
+        return total
     }
 
     /// The same as `residentBytes`; for tests.
@@ -378,7 +379,7 @@ package final class Connection {
 
     /// The bytes that the connection's buffers, channels and relays use. They count towards the node's memory limit.
     var residentBytes: Int {
-        outbound.count + (transport?.unsentBytes ?? 0) + stalled.reduce(0) { $0 + $1.waitingBytes }
+        outbound.count + (transport?.unsentBytes ?? 0) + stalledConsumers.reduce(0) { $0 + $1.waitingBytes }
             + channels.values.reduce(0) { $0 + $1.residentBytes }  // order-free: a sum
             + relays.values.reduce(0) { $0 + $1.residentBytes }  // order-free: a sum
     }

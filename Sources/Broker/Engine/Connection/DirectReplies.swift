@@ -89,12 +89,12 @@ extension Node {
     func declareReplies(
         _ request: NodeRequest, _ name: String, from origin: Origin, in host: VirtualHost
     ) throws(ProtocolException) -> NodeAnswer? {
-        let declared = NodeAnswer.declared(queue: name, messages: 0, consumers: 1)
-        guard name != DirectReplyTo.name else { return declared }
+        let successAnswer = NodeAnswer.declared(queue: name, messages: 0, consumers: 1)
+        guard name != DirectReplyTo.name else { return successAnswer }
         guard let queue = ReplyAddress(name).flatMap({ replyQueue(at: $0, in: host) }) else {
             throw .noQueue(name, host.name)
         }
-        return queue.isLocal ? declared : try queue.carryOut(request, from: origin)
+        return queue.isLocal ? successAnswer : try queue.carryOut(request, from: origin)
     }
 
     /// The reply queue at an address. For an address on another node, this returns a temporary proxy, because only that

@@ -31,20 +31,20 @@ struct Unacked: ~Copyable {
         var slots: UnsafeMutablePointer<UnackedDelivery>?
         /// Deliveries in it that are not settled.
         var live = 0
-        /// A bit for each slot whose delivery is not settled.
+        /// A bit for each slot whose delivery is not settled. A slot has bit `slot & 63` of word `slot >> 6`.
         var bits: SIMD2<UInt64> = .zero
     }
 
     private static var shift: UInt64 { 7 }
     private static var slotCount: Int { 128 }
     /// The number of freed blocks in `blocks` above which the array is compacted.
-    private static var maxDead: Int { 1024 }
+    private static var maxFreedBlocks: Int { 1024 }
 
     /// The blocks by ascending number. Those before `first` have been freed.
     private var blocks: ContiguousArray<Block> = []
     private var first = 0
     /// The number of freed blocks that are still in `blocks`.
-    private var dead = 0
+    private var freedCount = 0
     /// The storage of a freed block, kept for the next new block.
     private var spare: UnsafeMutablePointer<UnackedDelivery>?
     /// No delivery up to this tag is held, so the search for the next held one begins after it.
@@ -61,7 +61,7 @@ struct Unacked: ~Copyable {
 
     /// Memory held, in bytes.
     var residentBytes: Int {
-        let allocatedBlocks = blocks.count - dead + (spare == nil ? 0 : 1)
+        let allocatedBlocks = blocks.count - freedCount + (spare == nil ? 0 : 1)
         return allocatedBlocks * Self.slotCount * MemoryLayout<UnackedDelivery>.stride
             + blocks.count * MemoryLayout<Block>.stride
     }
@@ -69,15 +69,15 @@ struct Unacked: ~Copyable {
     /// Adds a delivery whose tag is higher than all before.
     @inline(__always)
     mutating func append(_ delivery: UnackedDelivery) {
-        let number = delivery.tag >> Self.shift
-        if blocks.isEmpty || blocks[blocks.count - 1].number != number || blocks[blocks.count - 1].slots == nil {
-            addBlock(number)
+        let blockNumber = delivery.tag >> Self.shift
+        if blocks.isEmpty || blocks[blocks.count - 1].number != blockNumber || blocks[blocks.count - 1].slots == nil {
+            addBlock(blockNumber)
         }
         let slot = Int(delivery.tag & UInt64(Self.slotCount - 1))
-        let last = blocks.count - 1
-        blocks[last].slots?[slot] = delivery
-        blocks[last].live &+= 1
-        blocks[last].bits[slot >> 6] |= 1 << UInt64(slot & 63)
+        let lastBlock = blocks.count - 1
+        blocks[lastBlock].slots?[slot] = delivery
+        blocks[lastBlock].live &+= 1
+        blocks[lastBlock].bits[slot >> 6] |= 1 << UInt64(slot & 63)
         count &+= 1
     }
 
@@ -116,6 +116,7 @@ struct Unacked: ~Copyable {
         var budget = limit
         var block = max(first, lowerBound((tag + 1) >> Self.shift))
         while block < blocks.count {
+            // When the budget is used up, return the last tag before this block.
             guard budget > 0 else { return (blocks[block].number << Self.shift) - 1 }
             if let slots = blocks[block].slots {
                 for slot in 0..<Self.slotCount where blocks[block].bits[slot >> 6] & 1 << UInt64(slot & 63) != 0 {
@@ -168,10 +169,12 @@ struct Unacked: ~Copyable {
         while block < blocks.count {
             if let slots = blocks[block].slots {
                 let base = blocks[block].number << Self.shift
+                // The bitmap has two halves of 64 slots. Visit the set bits of each, lowest first.
                 for half in 0...1 {
                     var bits = blocks[block].bits[half]
                     while bits != 0 {
-                        let slot = half << 6 + bits.trailingZeroBitCount
+                        let slot = half * 64 + bits.trailingZeroBitCount
+                        // Clear the lowest set bit.
                         bits &= bits - 1
                         let tag = base + UInt64(slot)
                         guard tag > heldAfter else { continue }
@@ -210,8 +213,8 @@ struct Unacked: ~Copyable {
         let firstNumber = blocks[first].number
         guard number >= firstNumber else { return nil }
         if number != firstNumber {
-            let guess = number - firstNumber
-            index = guess < UInt64(blocks.count - first) ? first + Int(guess) : blocks.count - 1
+            let distance = number - firstNumber
+            index = distance < UInt64(blocks.count - first) ? first + Int(distance) : blocks.count - 1
             if blocks[index].number != number { index = lowerBound(number) }
             guard index < blocks.count, blocks[index].number == number else { return nil }
         }
@@ -255,7 +258,7 @@ struct Unacked: ~Copyable {
         spare = nil
         if let last = blocks.last, last.number == number {
             // The block was freed because all its deliveries were settled, but new tags still belong to it.
-            if last.slots == nil { dead -= 1 }
+            if last.slots == nil { freedCount -= 1 }
             blocks[blocks.count - 1].slots = slots
             first = min(first, blocks.count - 1)
         } else {
@@ -269,18 +272,18 @@ struct Unacked: ~Copyable {
             if spare == nil { spare = slots } else { slots.deallocate() }
         }
         blocks[block].slots = nil
-        dead += 1
+        freedCount += 1
         if count == 0 {
-            blocks.removeAll(keepingCapacity: blocks.count <= Self.maxDead)
+            blocks.removeAll(keepingCapacity: blocks.count <= Self.maxFreedBlocks)
             first = 0
-            dead = 0
+            freedCount = 0
             return
         }
         while first < blocks.count, blocks[first].slots == nil { first += 1 }
-        if dead > Self.maxDead, dead > blocks.count / 2 {
+        if freedCount > Self.maxFreedBlocks, freedCount > blocks.count / 2 {
             blocks.removeAll { $0.slots == nil }
             first = 0
-            dead = 0
+            freedCount = 0
         }
     }
 }

@@ -21,8 +21,8 @@ final class WaitingReplies {
     /// The non-empty reply queues, starting with the queue whose client has been behind the longest.
     var queues: [Queue] {
         // order-free: sorted below
-        let behind = behindSince.filter { node.queue(id: $0.key)?.readyCount ?? 0 > 0 }
-        return behind.sorted { ($0.value, $0.key) < ($1.value, $1.key) }.compactMap { node.queue(id: $0.key) }
+        let backlogs = behindSince.filter { node.queue(id: $0.key)?.readyCount ?? 0 > 0 }
+        return backlogs.sorted { ($0.value, $0.key) < ($1.value, $1.key) }.compactMap { node.queue(id: $0.key) }
     }
 
     /// Appends a reply to a queue on this node, and retains the reply's record.
@@ -45,22 +45,22 @@ final class WaitingReplies {
     /// Drops a slice of replies, and returns whether the rest fit. It frees an extra eighth of the limit, so that
     /// recounts stay rare.
     private func dropSome() -> Bool {
-        let waiting = queues.compactMap(\.classic)
+        let replyQueues = queues.compactMap(\.classic)
         var budget = Limits.sliceEntries
         // Deliver before dropping, so that a client that is reading gets its reply, however large it is.
-        for classic in waiting where budget > 0 { classic.deliverWaiting(budget: &budget) }
-        bytesAtMost = waiting.reduce(0) { $0 + $1.readyBytes }
-        let target = maxBytes - maxBytes / 8
+        for replyQueue in replyQueues where budget > 0 { replyQueue.deliverWaiting(budget: &budget) }
+        bytesAtMost = replyQueues.reduce(0) { $0 + $1.readyBytes }
+        let targetBytes = maxBytes - maxBytes / 8
         budget = Limits.sliceEntries
-        for classic in waiting {
-            while bytesAtMost > target, budget > 0, let entry = classic.removeFirst() {
+        for replyQueue in replyQueues {
+            while bytesAtMost > targetBytes, budget > 0, let entry = replyQueue.removeFirst() {
                 bytesAtMost -= Int(entry.bodyBytes)
                 budget -= 1
                 node.statistics.messages.dropUnroutable &+= 1
-                node.drop(entry, of: classic.queue)
+                node.drop(entry, of: replyQueue.queue)
             }
         }
-        isDropping = bytesAtMost > target
+        isDropping = bytesAtMost > targetBytes
         return !isDropping
     }
 }

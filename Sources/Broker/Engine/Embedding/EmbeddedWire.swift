@@ -10,7 +10,7 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
     /// Not weak: weak references to the node would slow down all its reference counting.
     private var node: Node?
     private var connection: Connection?
-    private var connecting: Completion?
+    private var connectCompletion: Completion?
     private var credentials = (user: "", password: "")
     /// The calls that wait for a reply on the channel, oldest first.
     private var calls: [Completion] = []
@@ -19,10 +19,10 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
     private var firstUnconfirmed: UInt64 = 1
     /// The sequence numbers of returned publishes, read from their message-id. Each of these publishes fails when its
     /// confirm arrives.
-    private var returned: Set<UInt64> = []
+    private var returnedPublishes: Set<UInt64> = []
     private var consumers: [String: (any NodeLoop, AsyncThrowingStream<EmbeddedDelivery, any Error>.Continuation)] = [:]
     /// Consumers that wait for `basic.consume-ok`, oldest first.
-    private var starting: [(any NodeLoop, AsyncThrowingStream<EmbeddedDelivery, any Error>.Continuation)] = []
+    private var startingConsumers: [(any NodeLoop, AsyncThrowingStream<EmbeddedDelivery, any Error>.Continuation)] = []
     private var content: PartialContent?
 
     private struct PartialContent {
@@ -35,7 +35,7 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
 
     func connect(to node: Node, user: String, password: String, _ completed: @escaping Completion) {
         self.node = node
-        connecting = completed
+        connectCompletion = completed
         credentials = (user, password)
         let connection = node.accept(peer: "embedded", now: node.now)
         connection.transport = self
@@ -87,26 +87,26 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
     ) {
         guard connection != nil else { return completed(.failure(.stopped)) }
         send(BasicQos(prefetchCount: prefetch)) { _ in }
-        starting.append((loop, continuation))
+        startingConsumers.append((loop, continuation))
         send(BasicConsume(queue: queue), completed)
     }
 
     func close() {
         connection?.transportClosed()
-        ended(.stopped)
+        failAll(.stopped)
     }
 
     private func write(_ fill: (inout WireWriter) -> Void) {
         guard let connection, let node else { return }
         var writer = WireWriter()
         fill(&writer)
-        pending.append(contentsOf: writer.bytes)
-        let used = pending.withUnsafeBytes { node.receive($0, on: connection, now: node.now) }
-        pending.removeFirst(used)
+        pendingBytes.append(contentsOf: writer.bytes)
+        let used = pendingBytes.withUnsafeBytes { node.receive($0, on: connection, now: node.now) }
+        pendingBytes.removeFirst(used)
     }
 
     /// Bytes that the node has not taken yet.
-    private var pending: [UInt8] = []
+    private var pendingBytes: [UInt8] = []
 
     // MARK: Replies
 
@@ -128,9 +128,9 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
                 }
             }
         }
-        if connection.isFinished { ended(.stopped) }
+        if connection.isFinished { failAll(.stopped) }
         // Offer the node the bytes that it did not take earlier.
-        if connection.wantsReading, !pending.isEmpty { write { _ in } }
+        if connection.wantsReading, !pendingBytes.isEmpty { write { _ in } }
     }
 
     private func receive(_ frame: ParsedFrame) {
@@ -140,8 +140,9 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
         case .header:
             guard let header = try? ContentHeader(decoding: frame.payload) else { return }
             content?.bodySize = Int(clamping: header.bodySize)
+            // Content that does not belong to a `basic.deliver` belongs to a `basic.return`.
             if let content, content.deliver == nil, let number = header.properties.messageID.flatMap(UInt64.init) {
-                returned.insert(number)
+                returnedPublishes.insert(number)
             }
             finishContent()
         case .body:
@@ -159,23 +160,23 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
             let capabilities: FieldTable = [
                 "authentication_failure_close": .boolean(true), "consumer_cancel_notify": .boolean(true),
             ]
-            onChannelZero(
+            sendOnChannelZero(
                 ConnectionStartOK(
                     clientProperties: ["product": .string("embedded"), "capabilities": .table(capabilities)],
                     mechanism: "PLAIN", response: response, locale: "en_US"))
         case .connectionTune(let tune):
-            onChannelZero(ConnectionTuneOK(channelMax: tune.channelMax, frameMax: tune.frameMax, heartbeat: 0))
-            onChannelZero(ConnectionOpen(virtualHost: "/"))
+            sendOnChannelZero(ConnectionTuneOK(channelMax: tune.channelMax, frameMax: tune.frameMax, heartbeat: 0))
+            sendOnChannelZero(ConnectionOpen(virtualHost: "/"))
         case .connectionOpenOK:
             _ = tell(ChannelOpen())
             _ = tell(ConfirmSelect(noWait: false))
         case .confirmSelectOK:
-            connecting?(.success(()))
-            connecting = nil
+            connectCompletion?(.success(()))
+            connectCompletion = nil
         case .connectionClose(let close):
-            ended(.refused(code: close.replyCode, text: close.replyText))
+            failAll(.refused(code: close.replyCode, text: close.replyText))
         case .channelClose(let close):
-            ended(.refused(code: close.replyCode, text: close.replyText))
+            failAll(.refused(code: close.replyCode, text: close.replyText))
         case .basicDeliver(let deliver):
             content = PartialContent(deliver: deliver)
         case .basicReturn:
@@ -185,10 +186,10 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
         case .basicNack(let nack):
             settle(nack.deliveryTag, multiple: nack.multiple, .failure(.notConfirmed))
         case .basicConsumeOK(let consumeOK):
-            if !starting.isEmpty { consumers[consumeOK.consumerTag] = starting.removeFirst() }
+            if !startingConsumers.isEmpty { consumers[consumeOK.consumerTag] = startingConsumers.removeFirst() }
             completeCall()
         case .basicCancel(let cancel):
-            consumers.removeValue(forKey: cancel.consumerTag)?.1.finish()
+            if let (_, continuation) = consumers.removeValue(forKey: cancel.consumerTag) { continuation.finish() }
         case .channelOpenOK:
             break
         default:
@@ -196,49 +197,51 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
         }
     }
 
-    private func onChannelZero(_ method: some MethodPayload) {
+    private func sendOnChannelZero(_ method: some MethodPayload) {
         write { $0.writeMethodFrame(method, channel: 0) }
     }
 
     private func completeCall() {
         guard !calls.isEmpty else { return }
-        calls.removeFirst()(.success(()))
+        let completed = calls.removeFirst()
+        completed(.success(()))
     }
 
     private func settle(_ tag: UInt64, multiple: Bool, _ result: Result<Void, BrokerError>) {
         let first = multiple ? firstUnconfirmed : tag
         for number in first...max(tag, first) {
-            let isReturned = returned.remove(number) != nil
-            publishes.removeValue(forKey: number)?(isReturned ? .failure(.returned) : result)
+            let isReturned = returnedPublishes.remove(number) != nil
+            let completed = publishes.removeValue(forKey: number)
+            completed?(isReturned ? .failure(.returned) : result)
         }
         if multiple { firstUnconfirmed = tag + 1 }
     }
 
     private func finishContent() {
-        guard let whole = content, whole.body.count >= whole.bodySize else { return }
+        guard let message = content, message.body.count >= message.bodySize else { return }
         content = nil
-        guard let deliver = whole.deliver, let (loop, continuation) = consumers[deliver.consumerTag] else { return }
+        guard let deliver = message.deliver, let (loop, continuation) = consumers[deliver.consumerTag] else { return }
         continuation.yield(
             EmbeddedDelivery(
-                body: whole.body, isRedelivered: deliver.redelivered, exchange: deliver.exchange,
+                body: message.body, isRedelivered: deliver.redelivered, exchange: deliver.exchange,
                 routingKey: deliver.routingKey, tag: deliver.deliveryTag, loop: loop, wire: self))
     }
 
     /// Fails everything that waits; further calls fail at once.
-    private func ended(_ error: BrokerError) {
+    private func failAll(_ error: BrokerError) {
         connection?.transportClosed()
         connection = nil
-        connecting?(.failure(error))
-        connecting = nil
-        let waiting = calls
+        connectCompletion?(.failure(error))
+        connectCompletion = nil
+        let waitingCalls = calls
         calls = []
-        for completed in waiting { completed(.failure(error)) }
-        let unconfirmed = publishes.sorted { $0.key < $1.key }
+        for completed in waitingCalls { completed(.failure(error)) }
+        let unconfirmedPublishes = publishes.sorted { $0.key < $1.key }
         publishes = [:]
-        for (_, completed) in unconfirmed { completed(.failure(error)) }
-        starting = []
-        let ending = consumers.sorted { $0.key < $1.key }
+        for (_, completed) in unconfirmedPublishes { completed(.failure(error)) }
+        startingConsumers = []
+        let activeConsumers = consumers.sorted { $0.key < $1.key }
         consumers = [:]
-        for (_, consumer) in ending { consumer.1.finish() }
+        for (_, (_, continuation)) in activeConsumers { continuation.finish() }
     }
 }

@@ -43,14 +43,15 @@ final class ChangeSequence {
         // A node that is shutting down has already answered the request.
         guard !node.isShuttingDown else { return }
         guard let slice = nextSlice(in: node) else { return node.answerControl(request, result) }
-        var waiting = slice.count
+        var pendingAnswerCount = slice.count
         func answered(_ answer: NodeAnswer) {
+            // Keep the first failure, and skip the remaining steps.
             if case (.done, .failed) = (result, answer) {
                 result = answer
                 stages = []
             }
-            waiting -= 1
-            guard waiting == 0 else { return }
+            pendingAnswerCount -= 1
+            guard pendingAnswerCount == 0 else { return }
             node.later(
                 .control { [self] node in
                     proceed(in: node)
@@ -72,7 +73,9 @@ final class ChangeSequence {
 
     private func nextSlice(in node: Node) -> ArraySlice<Step>? {
         guard let stage = stages.first else {
-            return importID.take().map { [.change(.importing($0, isOver: true))] }
+            // The last step of an import tells the nodes that it is over.
+            guard let finishedImport = importID.take() else { return nil }
+            return [.change(.importing(finishedImport, isOver: true))]
         }
         if let importID, remindAt <= node.now {
             remindAt = node.now.advanced(milliseconds: Limits.importReminderMilliseconds)

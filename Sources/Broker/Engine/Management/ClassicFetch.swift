@@ -13,7 +13,7 @@ final class ClassicFetch {
     private let count: Int
     private let mode: AckMode
     private let truncate: Int?
-    private var taken: [QueueEntry] = []
+    private var entriesToRequeue: [QueueEntry] = []
     private(set) var messages: [FetchedMessage] = []
     private var fetchedBytes = 0
 
@@ -82,7 +82,7 @@ final class ClassicFetch {
                 queue.counters.get &+= 1
                 node.statistics.messages.get &+= 1
                 node.noteDelivered(entry, of: queue)
-                taken.append(entry)
+                entriesToRequeue.append(entry)
                 // Count the message as taken, so that a mirror that joins before it is put back knows that it lacks a
                 // message.
                 queue.pendingGets += 1
@@ -90,9 +90,9 @@ final class ClassicFetch {
             sliceBytesLeft -= message.payload.count + Self.messageOverheadBytes
             if sliceBytesLeft <= 0 { return false }
         }
-        queue.pendingGets -= taken.count
-        for entry in taken { queue.requeue(entry) }
-        taken = []
+        queue.pendingGets -= entriesToRequeue.count
+        for entry in entriesToRequeue { queue.requeue(entry) }
+        entriesToRequeue = []
         return true
     }
 }
@@ -102,8 +102,8 @@ extension Node {
     fileprivate func hasBody(_ entry: QueueEntry, upTo limit: Int?) -> Bool {
         let shape = store.shape(of: entry.record)
         guard shape.isChunked else { return true }
-        let wanted = min(shape.bodyBytes, limit ?? shape.bodyBytes)
-        for index in 0..<MessageRecord.chunkCount(wanted) {
+        let wantedBytes = min(shape.bodyBytes, limit ?? shape.bodyBytes)
+        for index in 0..<MessageRecord.chunkCount(wantedBytes) {
             guard store.bodies.chunkMemory(index, of: entry.record, shape, ready: { _ in }) != nil else { return false }
         }
         return true
@@ -114,19 +114,20 @@ extension Node {
         let shape = MessageRecord.shape(of: bytes)
         let key = PublishMethod(key: UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: shape.keyBytes))
         let header = UnsafeRawBufferPointer(start: bytes + shape.headerOffset, count: shape.headerBytes)
-        let wanted = min(shape.bodyBytes, truncate ?? shape.bodyBytes)
+        let wantedBytes = min(shape.bodyBytes, truncate ?? shape.bodyBytes)
         var payload: [UInt8] = []
-        payload.reserveCapacity(wanted)
+        payload.reserveCapacity(wantedBytes)
         if shape.isChunked {
-            while payload.count < wanted {
+            while payload.count < wantedBytes {
                 let index = payload.count / Limits.chunkBytes
                 // `hasBody` has made sure that this chunk is in memory.
                 guard let chunk = MessageRecord.chunk(index, of: bytes, shape).memory else { break }
-                let part = min(Limits.chunkBytes, wanted - payload.count)
-                payload += UnsafeRawBufferPointer(start: UnsafeRawPointer(store.memory.bytes(of: chunk)), count: part)
+                let partBytes = min(Limits.chunkBytes, wantedBytes - payload.count)
+                payload += UnsafeRawBufferPointer(
+                    start: UnsafeRawPointer(store.memory.bytes(of: chunk)), count: partBytes)
             }
         } else {
-            payload += UnsafeRawBufferPointer(start: bytes + shape.bodyOffset, count: wanted)
+            payload += UnsafeRawBufferPointer(start: bytes + shape.bodyOffset, count: wantedBytes)
         }
         // The header was validated when the message was published.
         let properties = (try? ContentHeader(decoding: header))?.properties

@@ -32,7 +32,7 @@ struct DefinitionsImport {
     }
 
     /// The changes that are applied first: users, vhosts, permissions and parameters.
-    private var first: [TopologyChange] = []
+    private var firstChanges: [TopologyChange] = []
     /// Policies and operator policies.
     private var policies: [(change: TopologyChange, policy: Policy, phase: Phase)] = []
     /// The exchanges and queues that are not there yet.
@@ -40,7 +40,7 @@ struct DefinitionsImport {
     private var bindings: [Step] = []
     /// Limits and default queue types. They come last, because the definitions may contain queues that were declared
     /// before these were set.
-    private var last: [TopologyChange] = []
+    private var lastChanges: [TopologyChange] = []
     /// The vhost that everything goes into; nil if each item names its own.
     private let target: String?
     private var vhosts = NameTable<Contents>()
@@ -60,11 +60,11 @@ struct DefinitionsImport {
             vhosts[queue.vhost]?.queues[queue.name] = queue.exclusive == true
             vhosts[queue.vhost]?.present.append(queue)
         }
-        let present = settings.list([.vhost, .vhostLimit], vhost: target)
-        for vhost in present.vhosts {
+        let currentSettings = settings.list([.vhost, .vhostLimit], vhost: target)
+        for vhost in currentSettings.vhosts {
             vhosts[vhost.name]?.isQuorumByDefault = vhost.defaultQueueType == QuorumSettings.type
         }
-        for limit in present.vhostLimits where limit.name == LimitInfo.queues && limit.value >= 0 {
+        for limit in currentSettings.vhostLimits where limit.name == LimitInfo.queues && limit.value >= 0 {
             vhosts[limit.owner]?.queueLimit = limit.value
         }
         do throws(EndpointError) {
@@ -84,7 +84,7 @@ struct DefinitionsImport {
     /// may send messages to, and after the policies that override it. Operator policies only lower limits, so they come
     /// after ordinary policies.
     var stages: [[Step]] {
-        let sorted = policies.sorted { one, other in
+        let sortedPolicies = policies.sorted { one, other in
             switch (one.change, other.change) {
             case (.setPolicy, .setSetting): true
             case (.setSetting, .setPolicy): false
@@ -93,10 +93,12 @@ struct DefinitionsImport {
         }
         // Each policy is a stage of its own: after an election a cluster may apply the changes of one slice in any
         // order.
-        func stages(_ phase: Phase) -> [[Step]] { sorted.filter { $0.phase == phase }.map { [.change($0.change)] } }
-        let before: [[Step]] = [first.map(Step.change)] + stages(.early)
-        let after: [[Step]] = stages(.late) + stages(.last) + [last.map(Step.change)]
-        return before + [declarations, bindings] + after
+        func stages(_ phase: Phase) -> [[Step]] {
+            sortedPolicies.filter { $0.phase == phase }.map { [.change($0.change)] }
+        }
+        let stagesBefore: [[Step]] = [firstChanges.map(Step.change)] + stages(.early)
+        let stagesAfter: [[Step]] = stages(.late) + stages(.last) + [lastChanges.map(Step.change)]
+        return stagesBefore + [declarations, bindings] + stagesAfter
     }
 
     /// Whether the name is reserved for a built-in exchange.
@@ -125,12 +127,14 @@ struct DefinitionsImport {
         for setting in try EmbeddedEndpoint.checked(settings, copy) {
             switch setting {
             case .vhost(let vhost):
-                if !copy.has(vhost: vhost.name) { first.append(.setSetting(.vhost(VhostMetadata(name: vhost.name)))) }
+                if !copy.has(vhost: vhost.name) {
+                    firstChanges.append(.setSetting(.vhost(VhostMetadata(name: vhost.name))))
+                }
                 // RabbitMQ 3.10 writes only the names of vhosts, and importing those must not remove a description.
-                if !vhost.isPlain { last.append(.setSetting(setting)) }
-            case .vhostLimit: last.append(.setSetting(setting))
+                if !vhost.isPlain { lastChanges.append(.setSetting(setting)) }
+            case .vhostLimit: lastChanges.append(.setSetting(setting))
             case .operatorPolicy(let info): add(.setSetting(setting), of: try Policy(info), in: info.vhost)
-            default: first.append(.setSetting(setting))
+            default: firstChanges.append(.setSetting(setting))
             }
         }
     }
@@ -168,25 +172,29 @@ struct DefinitionsImport {
         let info = PolicyInfo(
             vhost: try vhost(policy.vhost, of: "policy '\(policy.name)'"), name: policy.name, pattern: policy.pattern,
             appliesTo: policy.appliesTo ?? "all", priority: policy.priority ?? 0, definition: policy.definition)
-        let checked = try Policy(checking: info)
-        add(.setPolicy(virtualHost: info.vhost, checked), of: checked, in: info.vhost)
+        let checkedPolicy = try Policy(checking: info)
+        add(.setPolicy(virtualHost: info.vhost, checkedPolicy), of: checkedPolicy, in: info.vhost)
     }
 
     /// Adds the change that sets a policy, and chooses its `Phase` by how the policy affects the existing queues.
     private mutating func add(_ change: TopologyChange, of policy: Policy, in vhost: String) {
-        let present = vhosts[vhost]?.present ?? []
+        let existingQueues = vhosts[vhost]?.present ?? []
         var budget = Pattern.Budget()
         var phase = Phase.early
         let pattern = try? Pattern(policy.pattern)
         // If the matching limit is reached, assume that the pattern matches.
-        if present.contains(where: { (try? pattern?.matches($0.name, budget: &budget)) != false }) {
+        let matchesExistingQueue = existingQueues.contains {
+            (try? pattern?.matches($0.name, budget: &budget)) != false
+        }
+        func hasPolicyOfSameName(_ queue: QueueInfo) -> Bool {
+            queue.policy.exact == policy.name.exact || queue.operatorPolicy.exact == policy.name.exact
+        }
+        if matchesExistingQueue {
             let onlyAffectsPlacement = policy.definition.pairs.allSatisfy {
                 $0.name.hasPrefix("ha-") || $0.name.hasSuffix("-locator")
             }
             if !onlyAffectsPlacement { phase = .late }
-        } else if present.contains(where: {
-            $0.policy.exact == policy.name.exact || $0.operatorPolicy.exact == policy.name.exact
-        }) {
+        } else if existingQueues.contains(where: hasPolicyOfSameName) {
             phase = .last
         } else if policy.definition[ExchangeArguments.alternate] != nil {
             phase = .late
@@ -245,11 +253,11 @@ struct DefinitionsImport {
             vhost: vhost, source: binding.source, destination: binding.destination,
             destinationType: binding.destinationType, routingKey: binding.routingKey, arguments: binding.arguments)
         let item = try EmbeddedEndpoint.resource(of: info)
-        let wanted = try Binding(info, about: item)
+        let newBinding = try Binding(info, about: item)
         guard let kind = vhosts[vhost]?.exchanges[info.source] else {
             throw .notFound(EmbeddedEndpoint.title(exchange: info.source, vhost))
         }
-        switch wanted.destination {
+        switch newBinding.destination {
         case .exchange(let name):
             if vhosts[vhost]?.exchanges[name] == nil { throw .notFound(EmbeddedEndpoint.title(exchange: name, vhost)) }
         case .queue(let name):
@@ -262,10 +270,10 @@ struct DefinitionsImport {
             if isExclusive { throw .refused(item, reason: ProtocolException.locked(name, vhost).explanation) }
         }
         do throws(ProtocolException) {
-            if kind == .headers { try HeadersMatch.check(wanted.arguments) }
+            if kind == .headers { try HeadersMatch.check(newBinding.arguments) }
         } catch {
             throw .refused(item, reason: error.explanation)
         }
-        bindings.append(.request(.bind(exchange: info.source, wanted), vhost: vhost))
+        bindings.append(.request(.bind(exchange: info.source, newBinding), vhost: vhost))
     }
 }

@@ -56,20 +56,20 @@ extension EmbeddedEndpoint {
     /// - Throws: `EndpointError.refused` with the engine's error message.
     package func bind(_ binding: BindingInfo) async throws(EndpointError) {
         let resource = try Self.resource(of: binding)
-        let wanted = try Binding(binding, about: resource)
-        _ = try await carryOut(.bind(exchange: binding.source, wanted), in: binding.vhost, about: resource)
+        let engineBinding = try Binding(binding, about: resource)
+        _ = try await carryOut(.bind(exchange: binding.source, engineBinding), in: binding.vhost, about: resource)
     }
 
     /// Removes a binding.
     /// - Throws: `EndpointError.notFound` if there is no such binding.
     package func unbind(_ binding: BindingInfo) async throws(EndpointError) {
         let resource = try Self.resource(of: binding)
-        let wanted = try Binding(binding, about: resource)
-        let found: Bool = try await ask { node, reply in
-            reply(node.topology.virtualHosts[binding.vhost]?.exchanges[binding.source]?.has(wanted) ?? false)
+        let engineBinding = try Binding(binding, about: resource)
+        let exists: Bool = try await ask { node, reply in
+            reply(node.topology.virtualHosts[binding.vhost]?.exchanges[binding.source]?.has(engineBinding) ?? false)
         }
-        guard found else { throw .notFound(resource) }
-        _ = try await carryOut(.unbind(exchange: binding.source, wanted), in: binding.vhost, about: resource)
+        guard exists else { throw .notFound(resource) }
+        _ = try await carryOut(.unbind(exchange: binding.source, engineBinding), in: binding.vhost, about: resource)
     }
 
     static func resource(of binding: BindingInfo) throws(EndpointError) -> String {
@@ -92,10 +92,10 @@ extension EmbeddedEndpoint {
         let resource = Self.title(exchange: exchange, vhost)
         let content = try EncodedMessage(message, exchange: exchange, about: resource)
         try await permit(message, vhost: vhost, exchange: exchange, about: resource)
-        let routed: Result<Bool, EndpointError> = try await ask { node, reply in
+        let outcome: Result<Bool, EndpointError> = try await ask { node, reply in
             node.publish(content, vhost: vhost, exchange: exchange, about: resource, reply)
         }
-        return try routed.get()
+        return try outcome.get()
     }
 
     /// Reads messages from the head of a queue.
@@ -106,19 +106,19 @@ extension EmbeddedEndpoint {
     ) async throws(EndpointError) -> [FetchedMessage] {
         let resource = Self.title(queue: queue, vhost)
         try await permit(.get(queue: queue, noAck: false), in: vhost, about: resource)
-        let fetched: Result<[FetchedMessage], EndpointError> = try await ask(try await home(of: queue, vhost)) {
+        let outcome: Result<[FetchedMessage], EndpointError> = try await ask(try await home(of: queue, vhost)) {
             node, reply in
-            guard let found = node.topology.virtualHosts[vhost]?.queuesByName[queue] else {
+            guard let sourceQueue = node.topology.virtualHosts[vhost]?.queuesByName[queue] else {
                 return reply(.failure(.notFound(resource)))
             }
-            guard found.settings.exclusiveOwner == nil else {
+            guard sourceQueue.settings.exclusiveOwner == nil else {
                 return reply(.failure(.refused(resource, reason: ProtocolException.locked(queue, vhost).text)))
             }
             let count = min(max(1, count), Limits.maxFetched)
             let completed = { (result: Result<[FetchedMessage], ProtocolException>) in
                 reply(result.mapError { .refused(resource, reason: $0.text) })
             }
-            switch found.contents {
+            switch sourceQueue.contents {
             case .classic(let classic):
                 ClassicFetch(classic, count: count, mode: mode, truncate: truncate).begin(in: node, completed)
             case .quorum(let quorum):
@@ -126,7 +126,7 @@ extension EmbeddedEndpoint {
             case .relayed: reply(.failure(.refused(resource, reason: "its contents are on another node")))
             }
         }
-        return try fetched.get()
+        return try outcome.get()
     }
 
     /// Closes a client's connection; the client is told the reason (320 CONNECTION_FORCED).
@@ -134,7 +134,7 @@ extension EmbeddedEndpoint {
     package func closeConnection(name: String, reason: String) async throws(EndpointError) {
         // For each node: true if it closed the connection, false if the user may not close it, and nil if the
         // connection is not on that node.
-        let found: [Bool?] = try await askAll { node, reply in
+        let outcomes: [Bool?] = try await askAll { node, reply in
             guard let connection = node.clientConnections.first(where: { $0.name == name }) else {
                 return reply(.some(nil))
             }
@@ -143,8 +143,8 @@ extension EmbeddedEndpoint {
             node.noteDirty(connection)
             reply(true)
         }
-        if found.contains(false) { throw .forbidden("connection '\(name)'", tagNeeded: "administrator") }
-        guard found.contains(true) else { throw .notFound("connection '\(name)'") }
+        if outcomes.contains(false) { throw .forbidden("connection '\(name)'", tagNeeded: "administrator") }
+        guard outcomes.contains(true) else { throw .notFound("connection '\(name)'") }
     }
 }
 

@@ -9,17 +9,19 @@ extension EmbeddedEndpoint: Authorizing {
     /// node with the newest metadata.
     /// - Throws: `EndpointError.unreachable` if no running node has caught up since its start.
     package func account(of user: String) async throws(EndpointError) -> Account? {
-        let look: @Sendable (Node, @escaping @Sendable (Lookup?) -> Void) -> Void = { node, reply in
+        let lookUp: @Sendable (Node, @escaping @Sendable (Lookup?) -> Void) -> Void = { node, reply in
             guard node.cluster?.hasServed ?? true else { return reply(nil) }
             reply(Lookup(account: node.account(of: user), isServing: node.isServing, index: node.topology.index))
         }
-        if let own = await loop.ask(look), own.isServing { return own.account }
-        var newest: Lookup?
+        if let ownLookup = await loop.ask(lookUp), ownLookup.isServing { return ownLookup.account }
+        var newestLookup: Lookup?
         for member in cluster?.members ?? [] where member.isReachable {
-            if let found = await member.loop.ask(look), found.index >= newest?.index ?? 0 { newest = found }
+            if let lookup = await member.loop.ask(lookUp), lookup.index >= newestLookup?.index ?? 0 {
+                newestLookup = lookup
+            }
         }
-        guard let newest else { throw .unreachable(address, reason: "no node that runs knows the users") }
-        return newest.account
+        guard let newestLookup else { throw .unreachable(address, reason: "no node that runs knows the users") }
+        return newestLookup.account
     }
 
     private struct Lookup: Sendable {
@@ -65,7 +67,7 @@ extension EmbeddedEndpoint: Authorizing {
         in vhost: String, _ check: @escaping @Sendable (Rights) throws(ProtocolException) -> Void
     ) async throws(EndpointError) -> ProtocolException? {
         guard let user = account?.user.name else { return nil }
-        let found: Result<ProtocolException?, EndpointError> = try await ask { node, reply in
+        let result: Result<ProtocolException?, EndpointError> = try await ask { node, reply in
             // Refuse if this node is not serving clients. Its permissions may be out of date, and a request that they
             // wrongly allow could still be forwarded to a node that is serving.
             guard node.isServing else {
@@ -84,7 +86,7 @@ extension EmbeddedEndpoint: Authorizing {
                 reply(.success(error))
             }
         }
-        return try found.get()
+        return try result.get()
     }
 
     /// The overview without the figures that would count other users' vhosts and clients.
@@ -106,8 +108,8 @@ extension Node {
         // An administrator sees every vhost anyway.
         if user.tags.contains(EndpointUser.Tag.administrator.rawValue) { return Account(user, vhosts: []) }
         // order-free: for a set
-        let permitted = topology.virtualHosts.values.filter { permission(of: name, in: $0) != nil }
-        return Account(user, vhosts: Set(permitted.map(\.name.exact)))
+        let permittedHosts = topology.virtualHosts.values.filter { permission(of: name, in: $0) != nil }
+        return Account(user, vhosts: Set(permittedHosts.map(\.name.exact)))
     }
 }
 

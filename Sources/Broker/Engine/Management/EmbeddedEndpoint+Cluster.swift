@@ -10,17 +10,19 @@ extension EmbeddedEndpoint {
         _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
     ) async throws(EndpointError) -> [Value] {
         guard let cluster else { return [try await ask(nil, work)] }
-        let all = cluster.members
-        let members = all.filter { evenStarting ? $0.isReachable : $0.knowsObjects }
+        let allMembers = cluster.members
+        let askedMembers = allMembers.filter { evenStarting ? $0.isReachable : $0.knowsObjects }
         // If the endpoint's own node cannot answer, say so; the other nodes' answers would hide it.
-        if let own = all.first(where: { $0.name == address }), !members.contains(where: { $0.name == address }) {
-            throw own.isReachable ? starting : stopped
+        if let ownMember = allMembers.first(where: { $0.name == address }),
+            !askedMembers.contains(where: { $0.name == address })
+        {
+            throw ownMember.isReachable ? starting : stopped
         }
         let answers = await withTaskGroup(of: (Int, Value?).self) { group in
-            for (place, member) in members.enumerated() {
+            for (place, member) in askedMembers.enumerated() {
                 group.addTask { (place, await member.loop.ask(work)) }
             }
-            var answers = [Value?](repeating: nil, count: members.count)
+            var answers = [Value?](repeating: nil, count: askedMembers.count)
             for await (place, answer) in group { answers[place] = answer }
             return answers.compactMap { $0 }
         }
@@ -39,9 +41,10 @@ extension EmbeddedEndpoint {
             let index = node.topology.index
             work(node) { reply((name, index, $0)) }
         }
-        guard let known = answers.first(where: { $0.node == address }) ?? answers.max(by: { $0.index < $1.index })
-        else { throw stopped }
-        return (known.value, answers.map(\.value), answers.map(\.node))
+        let ownAnswer = answers.first { $0.node == address }
+        let newestAnswer = answers.max { $0.index < $1.index }
+        guard let decidingAnswer = ownAnswer ?? newestAnswer else { throw stopped }
+        return (decidingAnswer.value, answers.map(\.value), answers.map(\.node))
     }
 
     /// The loop of the node with this name; nil if the node is not reachable, or is starting.
@@ -52,18 +55,19 @@ extension EmbeddedEndpoint {
     /// The loop of a queue's home node or leader; nil without a cluster or a known leader.
     func home(of queue: String, _ vhost: String) async throws(EndpointError) -> (any NodeLoop)? {
         guard cluster != nil else { return nil }
-        let found: (name: String?, isQuorum: Bool)?? = try await ask { node, reply in
+        let answer: (name: String?, isQuorum: Bool)?? = try await ask { node, reply in
             guard let queue = node.topology.virtualHosts[vhost]?.queuesByName[queue] else { return reply(.some(nil)) }
-            let isKnown = !queue.settings.isQuorum || node.quorum.member(queue.id)?.leader != nil
-            reply((isKnown ? node.homeName(of: queue) : nil, queue.settings.isQuorum))
+            let knowsHome = !queue.settings.isQuorum || node.quorum.member(queue.id)?.leader != nil
+            reply((knowsHome ? node.homeName(of: queue) : nil, queue.settings.isQuorum))
         }
         let resource = Self.title(queue: queue, vhost)
-        guard let known = found ?? nil else { throw .notFound(resource) }
+        guard let location = answer ?? nil else { throw .notFound(resource) }
         // A node that is not a member of the queue does not know its leader.
-        let reportedLeader = known.name == nil ? try await quorumQueue(QueueID(vhost: vhost, name: queue))?.leader : nil
-        guard let name = known.name ?? reportedLeader else { return nil }
+        let reportedLeader =
+            location.name == nil ? try await quorumQueue(QueueID(vhost: vhost, name: queue))?.leader : nil
+        guard let name = location.name ?? reportedLeader else { return nil }
         if let loop = reachableLoop(of: name) { return loop }
-        if known.isQuorum { throw .refused(resource, reason: "its leader's node '\(name)' is down or inaccessible") }
+        if location.isQuorum { throw .refused(resource, reason: "its leader's node '\(name)' is down or inaccessible") }
         throw .refused(
             resource,
             reason: "home node '\(name)' of durable queue '\(queue)' in vhost '\(vhost)' is down or inaccessible")
@@ -86,15 +90,16 @@ extension EmbeddedEndpoint {
             }
             reply((node.knowledge(of: queue), node.info(of: queue)))
         }
-        return views.compactMap { $0 }.filter { $0.knowledge > .nothing }.max { $0.knowledge < $1.knowledge }?.info
+        let memberViews = views.compactMap { $0 }.filter { $0.knowledge > .nothing }
+        return memberViews.max { $0.knowledge < $1.knowledge }?.info
     }
 
     /// One queue as its home describes it.
     func queue(
-        _ known: QueueInfo, at home: String, in cluster: any ClusterAccess
+        _ info: QueueInfo, at home: String, in cluster: any ClusterAccess
     ) async throws(EndpointError) -> QueueInfo {
-        guard let loop = reachableLoop(of: home) else { return Self.placeholder(known, isUp: false) }
-        return try await queue(vhost: known.vhost, name: known.name, on: loop)
+        guard let loop = reachableLoop(of: home) else { return Self.placeholder(info, isUp: false) }
+        return try await queue(vhost: info.vhost, name: info.name, on: loop)
     }
 
     /// All nodes; a node that is down has only its name.
@@ -102,7 +107,7 @@ extension EmbeddedEndpoint {
         let answers: [(info: NodeInfo, hears: [String])] = try await askAll(evenStarting: true) { node, reply in
             reply((node.nodeInfo(), node.namesOfPeersUp))
         }
-        let running = answers.map(\.info.name)
+        let runningNames = answers.map(\.info.name)
         return cluster.members.map { member in
             guard let answer = answers.first(where: { $0.info.name == member.name }) else {
                 var info = NodeInfo(name: member.name)
@@ -110,7 +115,7 @@ extension EmbeddedEndpoint {
                 return info
             }
             var info = answer.info
-            info.partitions = running.filter { $0 != member.name && !answer.hears.contains($0) }
+            info.partitions = runningNames.filter { $0 != member.name && !answer.hears.contains($0) }
             return info
         }
     }
@@ -118,17 +123,17 @@ extension EmbeddedEndpoint {
     // MARK: Sums
 
     /// The overview of one node with all listeners, plus the counts of the other nodes among `parts`.
-    func combined(_ known: Overview, _ parts: [Overview]) -> Overview {
-        var whole = known
-        for part in parts where part.node != known.node {
-            whole.queueTotals = whole.queueTotals.adding(part.queueTotals)
-            whole.messageStats = whole.messageStats.adding(part.messageStats)
-            whole.objectTotals.connections = Self.sum(whole.objectTotals.connections, part.objectTotals.connections)
-            whole.objectTotals.channels = Self.sum(whole.objectTotals.channels, part.objectTotals.channels)
-            whole.objectTotals.consumers = Self.sum(whole.objectTotals.consumers, part.objectTotals.consumers)
+    func combined(_ base: Overview, _ parts: [Overview]) -> Overview {
+        var total = base
+        for part in parts where part.node != base.node {
+            total.queueTotals = total.queueTotals.adding(part.queueTotals)
+            total.messageStats = total.messageStats.adding(part.messageStats)
+            total.objectTotals.connections = Self.sum(total.objectTotals.connections, part.objectTotals.connections)
+            total.objectTotals.channels = Self.sum(total.objectTotals.channels, part.objectTotals.channels)
+            total.objectTotals.consumers = Self.sum(total.objectTotals.consumers, part.objectTotals.consumers)
         }
-        whole.listeners = cluster?.members.flatMap(\.listeners) ?? listeners
-        return whole
+        total.listeners = cluster?.members.flatMap(\.listeners) ?? listeners
+        return total
     }
 
     private static func sum(_ one: Int?, _ other: Int?) -> Int? {
@@ -136,23 +141,23 @@ extension EmbeddedEndpoint {
         return one + other
     }
 
-    /// The known exchanges, with their message counts summed over the lists of all nodes.
-    static func combined(_ known: [ExchangeInfo], _ lists: [[ExchangeInfo]]) -> [ExchangeInfo] {
-        guard lists.count > 1 else { return known }
-        let parts = Dictionary(grouping: lists.joined(), by: \.id)
-        return known.map { exchange in
+    /// The exchanges, with their message counts summed over the lists of all nodes.
+    static func combined(_ exchangeInfos: [ExchangeInfo], _ lists: [[ExchangeInfo]]) -> [ExchangeInfo] {
+        guard lists.count > 1 else { return exchangeInfos }
+        let partsByID = Dictionary(grouping: lists.joined(), by: \.id)
+        return exchangeInfos.map { exchange in
             var exchange = exchange
-            let parts = parts[exchange.id] ?? []
+            let parts = partsByID[exchange.id] ?? []
             exchange.publishIn = parts.map(\.publishIn).reduce(nil, Measured.sum)
             exchange.publishOut = parts.map(\.publishOut).reduce(nil, Measured.sum)
             return exchange
         }
     }
 
-    /// The known vhosts, with their message counts summed over the lists of all nodes.
-    static func combined(_ known: [VhostInfo], _ lists: [[VhostInfo]]) -> [VhostInfo] {
-        guard lists.count > 1 else { return known }
-        return known.map { vhost in
+    /// The vhosts, with their message counts summed over the lists of all nodes.
+    static func combined(_ vhosts: [VhostInfo], _ lists: [[VhostInfo]]) -> [VhostInfo] {
+        guard lists.count > 1 else { return vhosts }
+        return vhosts.map { vhost in
             var vhost = vhost
             let parts = lists.joined().filter { $0.name.exact == vhost.name.exact }
             vhost.messages = parts.map(\.messages).reduce(nil, sum)

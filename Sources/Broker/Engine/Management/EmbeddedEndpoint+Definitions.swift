@@ -23,25 +23,27 @@ extension EmbeddedEndpoint {
         definitions.policies = policies.map(BrokerDefinitions.Policy.init)
         let declared = try await declared(vhost: vhost)
         // The export of a single vhost leaves out the vhost's name.
-        func named(_ own: String) -> String? { vhost == nil ? own : nil }
+        func exportedVhost(_ name: String) -> String? { vhost == nil ? name : nil }
         // Exclusive queues and their bindings are not exported.
-        var exclusive: Set<QueueID> = []
+        var exclusiveQueues: Set<QueueID> = []
         definitions.queues = declared.queues.compactMap { queue in
             guard queue.exclusive != true else {
-                exclusive.insert(queue.id)
+                exclusiveQueues.insert(queue.id)
                 return nil
             }
             return BrokerDefinitions.Declaration(
-                vhost: named(queue.vhost), name: queue.name, durable: queue.durable == true,
+                vhost: exportedVhost(queue.vhost), name: queue.name, durable: queue.durable == true,
                 autoDelete: queue.autoDelete == true, arguments: queue.arguments)
         }
+        // order-free: an array
         definitions.exchanges = declared.exchanges.filter { !DefinitionsImport.isReserved($0.name) }.map { exchange in
             BrokerDefinitions.Declaration(
-                vhost: named(exchange.vhost), name: exchange.name, type: exchange.type,
+                vhost: exportedVhost(exchange.vhost), name: exchange.name, type: exchange.type,
                 durable: exchange.durable == true, autoDelete: exchange.autoDelete == true, internal: exchange.internal,
                 arguments: exchange.arguments)
         }
         var bindings: [BindingInfo] = []
+        // order-free: an array
         for exchange in declared.exchanges where !exchange.name.isEmpty {
             do throws(EndpointError) {
                 bindings += try await self.bindings(.fromExchange(exchange.id))
@@ -51,9 +53,10 @@ extension EmbeddedEndpoint {
         }
         definitions.bindings =
             bindings.filter {
-                $0.destinationType == .exchange || !exclusive.contains(QueueID(vhost: $0.vhost, name: $0.destination))
+                $0.destinationType == .exchange
+                    || !exclusiveQueues.contains(QueueID(vhost: $0.vhost, name: $0.destination))
             }
-            .map { BrokerDefinitions.Binding($0, vhost: named($0.vhost)) }
+            .map { BrokerDefinitions.Binding($0, vhost: exportedVhost($0.vhost)) }
         return definitions
     }
 
@@ -74,13 +77,11 @@ extension EmbeddedEndpoint {
     private func declared(
         vhost: String?
     ) async throws(EndpointError) -> (queues: [QueueInfo], exchanges: [ExchangeInfo]) {
-        var queues = QueuePageRequest(vhost: vhost)
-        var exchanges = ListRequest(vhost: vhost)
-        queues.pageSize = .max
-        exchanges.pageSize = .max
-        return (
-            try await self.queues(queues).items.sorted { $0.id < $1.id },
-            try await self.exchanges(exchanges).items
-        )
+        var queueRequest = QueuePageRequest(vhost: vhost)
+        var exchangeRequest = ListRequest(vhost: vhost)
+        queueRequest.pageSize = .max
+        exchangeRequest.pageSize = .max
+        let sortedQueues = try await queues(queueRequest).items.sorted { $0.id < $1.id }
+        return (sortedQueues, try await exchanges(exchangeRequest).items)
     }
 }

@@ -6,13 +6,13 @@ extension EmbeddedEndpoint {
     /// One page of the exchanges, by vhost and name.
     /// - Throws: `unreachable` if the node has stopped.
     package func exchanges(_ request: ListRequest) async throws(EndpointError) -> Page<ExchangeInfo> {
-        let (known, lists, _) = try await askAboutObjects { node, reply in
+        let (baseList, lists, _) = try await askAboutObjects { node, reply in
             reply(
                 node.topology.sortedVirtualHosts.filter { sees(contentsOf: $0.name) }.flatMap { host in
                     host.sortedExchanges.map { node.info(of: $0, in: host) }
                 })
         }
-        return request.page(of: Self.combined(known, lists), name: \.name, vhost: \.vhost)
+        return request.page(of: Self.combined(baseList, lists), name: \.name, vhost: \.vhost)
     }
 
     /// The bindings of a queue or an exchange, or all bindings of a vhost grouped by exchange. A queue's implicit
@@ -20,8 +20,8 @@ extension EmbeddedEndpoint {
     /// - Throws: `notFound` if there is no such queue or exchange; `unreachable` if the node has stopped.
     package func bindings(_ scope: BindingScope) async throws(EndpointError) -> [BindingInfo] {
         if case .all(let vhost) = scope { return try await allBindings(vhost) }
-        let found: [BindingInfo]?? = try await ask { node, reply in reply(.some(node.bindings(scope))) }
-        guard case .some(.some(let bindings)) = found else {
+        let answer: [BindingInfo]?? = try await ask { node, reply in reply(.some(node.bindings(scope))) }
+        guard case .some(.some(let bindings)) = answer else {
             switch scope {
             case .toQueue(let id): throw .notFound(Self.title(queue: id.name, id.vhost))
             case .fromExchange(let id), .toExchange(let id): throw .notFound(Self.title(exchange: id.name, id.vhost))
@@ -52,28 +52,28 @@ extension EmbeddedEndpoint {
     /// One page of the client connections, oldest first.
     /// - Throws: `unreachable` if the node has stopped.
     package func connections(_ request: ListRequest) async throws(EndpointError) -> Page<ConnectionInfo> {
-        let all: [[ConnectionInfo]] = try await askAll { node, reply in
+        let lists: [[ConnectionInfo]] = try await askAll { node, reply in
             var infos: [ConnectionInfo] = []
             node.visitConnections({ infos.append(node.info(of: $0)) }, finished: { reply(infos) })
         }
-        return request.page(of: all.joined().filter { sees(clientsOf: $0.user) }, name: \.name, vhost: \.vhost)
+        return request.page(of: lists.joined().filter { sees(clientsOf: $0.user) }, name: \.name, vhost: \.vhost)
     }
 
     /// One page of the channels, by connection and number.
     /// - Throws: `unreachable` if the node has stopped.
     package func channels(_ request: ListRequest) async throws(EndpointError) -> Page<ChannelInfo> {
-        let all: [[ChannelInfo]] = try await askAll { node, reply in
+        let lists: [[ChannelInfo]] = try await askAll { node, reply in
             var infos: [ChannelInfo] = []
             node.visitChannels(
                 { infos.append(node.info(of: $0, withConsumers: false)) }, finished: { reply(infos) })
         }
-        return request.page(of: all.joined().filter { sees(clientsOf: $0.user) }, name: \.name, vhost: \.vhost)
+        return request.page(of: lists.joined().filter { sees(clientsOf: $0.user) }, name: \.name, vhost: \.vhost)
     }
 
     /// One channel with its consumers.
     /// - Throws: `notFound` if there is no such channel; `forbidden` if the user may not see the channel.
     package func channel(name: String) async throws(EndpointError) -> ChannelInfo {
-        let found: [ChannelInfo?] = try await askAll { node, reply in
+        let answers: [ChannelInfo?] = try await askAll { node, reply in
             for connection in node.clientConnections {
                 for channel in connection.sortedChannels where channel.name == name {
                     return reply(.some(node.info(of: channel, withConsumers: true)))
@@ -81,7 +81,7 @@ extension EmbeddedEndpoint {
             }
             reply(.some(nil))
         }
-        guard let channel = found.compactMap({ $0 }).first else { throw .notFound("channel '\(name)'") }
+        guard let channel = answers.compactMap({ $0 }).first else { throw .notFound("channel '\(name)'") }
         guard sees(clientsOf: channel.user) else { throw .forbidden("channel '\(name)'", tagNeeded: "monitoring") }
         return channel
     }
@@ -108,7 +108,7 @@ extension EmbeddedEndpoint {
     /// The vhosts, by name.
     /// - Throws: `unreachable` if the node has stopped.
     package func vhosts() async throws(EndpointError) -> [VhostInfo] {
-        let (known, lists, _) = try await askAboutObjects { node, reply in
+        let (baseList, lists, _) = try await askAboutObjects { node, reply in
             var sums = NameTable<QueueSums>()
             node.visitQueues(
                 { sums[$0.virtualHost.name, default: QueueSums()].add($0) },
@@ -129,7 +129,7 @@ extension EmbeddedEndpoint {
                         })
                 })
         }
-        return Self.combined(known, lists).filter { account?.sees(vhost: $0.name) ?? true }
+        return Self.combined(baseList, lists).filter { account?.sees(vhost: $0.name) ?? true }
     }
 }
 

@@ -6,11 +6,9 @@ extension EmbeddedEndpoint: NodeInspecting {
     /// - Throws: `unreachable` if the node has stopped.
     package func condition() async throws(EndpointError) -> NodeCondition {
         try await ask(evenStarting: true) { node, reply in
-            reply(
-                NodeCondition(
-                    name: node.configuration.name, isServing: node.isServing && node.storageFailure == nil,
-                    isAtConnectionLimit: node.configuration.connectionLimit.map { node.openConnectionCount >= $0 }
-                        ?? false))
+            let isAtLimit = node.configuration.connectionLimit.map { node.openConnectionCount >= $0 } ?? false
+            let isServing = node.isServing && node.storageFailure == nil
+            reply(NodeCondition(name: node.configuration.name, isServing: isServing, isAtConnectionLimit: isAtLimit))
         }
     }
 
@@ -28,6 +26,7 @@ extension EmbeddedEndpoint: NodeInspecting {
             figures.queues.reserveCapacity(node.topology.queues.slots.count)
             node.visitQueues({ node.add($0, to: &figures) }, finished: { reply(figures) })
         }
+        // With no other nodes to add, `combined` only fills in the listeners.
         figures.overview = combined(figures.overview, [])
         guard ofClients else { return figures }
         figures.connections = try await ask(evenStarting: true) { node, reply in
@@ -44,29 +43,29 @@ extension EmbeddedEndpoint: NodeInspecting {
 
 extension Node {
     fileprivate func add(_ queue: Queue, to figures: inout NodeFigures) {
-        var found = NodeFigures.Queue(QueueID(vhost: queue.virtualHost.name, name: queue.name))
+        var row = NodeFigures.Queue(QueueID(vhost: queue.virtualHost.name, name: queue.name))
         switch queue.contents {
         case .relayed: return
         case .classic(let classic):
-            found.ready = classic.readyCount
-            found.readyBytes = classic.readyBytes
-            found.unacked = queue.unackedCount
-            found.unackedBytes = queue.unackedBytes
-            found.consumers = queue.consumers.count
-            found.memory = classic.residentBytes
-            found.published = Int(clamping: queue.counters.publish)
+            row.ready = classic.readyCount
+            row.readyBytes = classic.readyBytes
+            row.unacked = queue.unackedCount
+            row.unackedBytes = queue.unackedBytes
+            row.consumers = queue.consumers.count
+            row.memory = classic.residentBytes
+            row.published = Int(clamping: queue.counters.publish)
         case .quorum(let quorum):
-            if let status = replicaStatus(of: queue) { figures.replicas.append((found.id, status)) }
+            if let status = replicaStatus(of: queue) { figures.replicas.append((row.id, status)) }
             guard let member = quorum.member, member.replica.isLeader else { return }
-            found.ready = member.machine.readyCount
-            found.readyBytes = member.machine.readyBytes
-            found.unacked = member.machine.unackedCount
-            found.unackedBytes = member.machine.unackedBytes
-            found.deadLetters = member.machine.keptCount
-            found.consumers = member.machine.consumerCount
-            found.memory = member.machine.residentBytes
-            found.published = Int(clamping: member.counters.publish)
+            row.ready = member.machine.readyCount
+            row.readyBytes = member.machine.readyBytes
+            row.unacked = member.machine.unackedCount
+            row.unackedBytes = member.machine.unackedBytes
+            row.deadLetters = member.machine.keptCount
+            row.consumers = member.machine.consumerCount
+            row.memory = member.machine.residentBytes
+            row.published = Int(clamping: member.counters.publish)
         }
-        figures.queues.append(found)
+        figures.queues.append(row)
     }
 }

@@ -6,16 +6,13 @@ extension EmbeddedEndpoint {
     /// The policies of a vhost, or of all, by vhost and name.
     /// - Throws: `notFound` if there is no such vhost; `unreachable` if the node has stopped.
     package func policies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] {
-        let found: [PolicyInfo]?? = try await ask { node, reply in
+        let answer: [PolicyInfo]?? = try await ask { node, reply in
             if let vhost, node.topology.virtualHosts[vhost] == nil { return reply(.some(nil)) }
-            reply(
-                .some(
-                    node.topology.sortedVirtualHosts.filter { vhost == nil || $0.name.exact == vhost.exact }.flatMap {
-                        host in
-                        host.policies.sorted.map { PolicyInfo($0, in: host.name) }
-                    }))
+            let hosts = node.topology.sortedVirtualHosts.filter { vhost == nil || $0.name.exact == vhost.exact }
+            let policies = hosts.flatMap { host in host.policies.sorted.map { PolicyInfo($0, in: host.name) } }
+            reply(.some(policies))
         }
-        guard case .some(.some(let policies)) = found else { throw .notFound("vhost '\(vhost ?? "")'") }
+        guard case .some(.some(let policies)) = answer else { throw .notFound("vhost '\(vhost ?? "")'") }
         return policies.filter { sees(contentsOf: $0.vhost) }
     }
 

@@ -6,38 +6,40 @@ extension EmbeddedEndpoint {
     /// those on the page.
     /// - Throws: If the page request is invalid; `unreachable` if the node has stopped.
     package func queues(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
-        let keys = try await rows(perSlice: Limits.countedPerSlice, of: { $0.topology.queues.slots }) {
-            node, queue, up in
-            node.sortKey(of: queue, by: request.sort, up: up)
-        }.filter { sees(contentsOf: $0.value.id.vhost) }
-        let page = try request.positions(among: keys.map(\.value))
-        let ids = page.items.map { keys[$0].id }
-        let infos = try await rows(perSlice: Limits.listedPerSlice, of: { ids.lazy.map($0.queue(id:)) }) {
-            node, queue, up in
-            node.listed(node.info(of: queue, maxConsumers: Limits.consumersListed), queue, up)
-        }.map(\.value)
+        let allKeys = try await rows(
+            perSlice: Limits.countedPerSlice, of: { $0.topology.queues.slots },
+            describe: { node, queue, upNodes in node.sortKey(of: queue, by: request.sort, up: upNodes) })
+        let visibleKeys = allKeys.filter { sees(contentsOf: $0.value.id.vhost) }
+        let page = try request.positions(among: visibleKeys.map(\.value))
+        let ids = page.items.map { visibleKeys[$0].id }
+        let pageRows = try await rows(
+            perSlice: Limits.listedPerSlice, of: { ids.lazy.map($0.queue(id:)) },
+            describe: { node, queue, upNodes in
+                node.listed(node.info(of: queue, maxConsumers: Limits.consumersListed), queue, upNodes)
+            })
+        let infos = pageRows.map(\.value)
+        guard let sortField = request.sort else { return page.replacingItems(by: infos) }
         // Sort the page again, because the figures may have changed since the sort keys were fetched.
-        return page.replacingItems(
-            by: request.sort.map { infos.sorted(by: $0, descending: request.descending) } ?? infos)
+        return page.replacingItems(by: infos.sorted(by: sortField, descending: request.descending))
     }
 
     /// Every queue with its figures. The queues are fetched as one page, because every page request has to visit all
     /// queues anyway.
     /// - Throws: `unreachable` if the node has stopped.
     package func everyQueue(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
-        var whole = QueuePageRequest(vhost: vhost)
-        whole.pageSize = .max
-        return try await queues(whole).items
+        var request = QueuePageRequest(vhost: vhost)
+        request.pageSize = .max
+        return try await queues(request).items
     }
 
     /// Returns one row for each of `queues`. All nodes run `describe`, and the result from the node that knows most
     /// about a queue is kept. `describe` gets the names of the nodes that are up.
     private func rows<Value: Sendable, Queues: Collection<Queue?> & SendableMetatype>(
         perSlice: Int, up: [String]? = nil, of queues: @escaping @Sendable (Node) -> Queues,
-        _ describe: @escaping @Sendable (Node, Queue, _ up: [String]) -> Value
+        describe: @escaping @Sendable (Node, Queue, _ up: [String]) -> Value
     ) async throws(EndpointError) -> [QueueRow<Value>] {
         let up = up ?? cluster?.members.filter(\.knowsObjects).map(\.name) ?? []
-        let (known, lists, nodes) = try await askAboutObjects {
+        let (baseRows, lists, nodes) = try await askAboutObjects {
             (node, reply: @escaping @Sendable ([QueueRow<Value>]) -> Void) in
             let queues = queues(node)
             var rows: [QueueRow<Value>] = []
@@ -47,21 +49,23 @@ extension EmbeddedEndpoint {
                 { rows.append(QueueRow(id: $0.id, knowledge: node.knowledge(of: $0), value: describe(node, $0, up))) },
                 finished: { reply(rows) })
         }
-        let answered = up.filter(nodes.contains)
-        guard answered == up else {
+        let answeringNodes = up.filter(nodes.contains)
+        guard answeringNodes == up else {
             // A node has stopped meanwhile: its queues must be described as down.
-            return try await rows(perSlice: perSlice, up: answered, of: queues, describe)
+            return try await rows(perSlice: perSlice, up: answeringNodes, of: queues, describe: describe)
         }
-        guard lists.count > 1 else { return known }
-        var best = known
-        let positions = Dictionary(zip(best.lazy.map(\.id), best.indices)) { first, _ in first }
+        guard lists.count > 1 else { return baseRows }
+        var bestRows = baseRows
+        let positions = Dictionary(zip(bestRows.lazy.map(\.id), bestRows.indices)) { first, _ in first }
         // Iterate in reverse, so that the first node wins if several know equally much, as in `quorumQueue`.
         for list in lists.reversed() {
             for row in list where row.knowledge > .nothing {
-                if let position = positions[row.id], best[position].knowledge <= row.knowledge { best[position] = row }
+                if let position = positions[row.id], bestRows[position].knowledge <= row.knowledge {
+                    bestRows[position] = row
+                }
             }
         }
-        return best
+        return bestRows
     }
 }
 

@@ -7,16 +7,16 @@ extension EmbeddedEndpoint: ReplicaInspecting {
     /// - Throws: `notFound` if there is no such queue; `refused` if the queue is not a quorum queue.
     package func replicas(vhost: String, queue: String) async throws(EndpointError) -> [ReplicaStatus] {
         let resource = Self.title(queue: queue, vhost)
-        let found: QueueInfo = try await self.queue(vhost: vhost, name: queue)
-        guard found.type == .quorum else {
+        let info: QueueInfo = try await self.queue(vhost: vhost, name: queue)
+        guard info.type == .quorum else {
             throw .refused(resource, reason: "it is not a quorum queue")
         }
         let answers: [ReplicaStatus?] = try await askAll { node, reply in
             reply(.some(node.topology.virtualHosts[vhost]?.queuesByName[queue].flatMap(node.replicaStatus)))
         }
         let statuses = answers.compactMap { $0 }
-        let silent = (found.members ?? []).filter { name in !statuses.contains { $0.node == name } }
-        return (statuses + silent.map { ReplicaStatus(node: $0) }).sorted { $0.node < $1.node }
+        let unreachableNodes = (info.members ?? []).filter { name in !statuses.contains { $0.node == name } }
+        return (statuses + unreachableNodes.map { ReplicaStatus(node: $0) }).sorted { $0.node < $1.node }
     }
 
     /// Adds a member on a node.
@@ -47,35 +47,35 @@ extension EmbeddedEndpoint: ReplicaInspecting {
     /// does not stop the others; the first error is thrown at the end.
     /// - Throws: The error of the first move that failed.
     package func rebalanceLeaders() async throws(EndpointError) {
-        typealias Led = (id: QueueID, balance: LeaderBalance.Queue, term: UInt64)
+        typealias LedQueue = (id: QueueID, balance: LeaderBalance.Queue, term: UInt64)
         // Each leader reports its own queues: a node need not be a member of every queue.
-        let parts: [(number: UInt32, name: String, queues: [Led])] = try await askAll { node, reply in
-            let up = [node.number] + node.replicas.upNodes
-            let queues = node.quorum.sorted.compactMap { queue -> Led? in
+        let reports: [(number: UInt32, name: String, queues: [LedQueue])] = try await askAll { node, reply in
+            let upNodes = [node.number] + node.replicas.upNodes
+            let queues = node.quorum.sorted.compactMap { queue -> LedQueue? in
                 guard case .tells(let term) = node.knowledge(of: queue.queue) else { return nil }
-                let online = node.quorumHolders(of: queue.queue).filter(up.contains)
+                let onlineMembers = node.quorumHolders(of: queue.queue).filter(upNodes.contains)
                 return (
                     QueueID(vhost: queue.queue.virtualHost.name, name: queue.queue.name),
-                    LeaderBalance.Queue(id: queue.queue.id, leader: node.number, online: online), term
+                    LeaderBalance.Queue(id: queue.queue.id, leader: node.number, online: onlineMembers), term
                 )
             }
             reply((node.number, node.configuration.name, queues))
         }
         // A deposed leader may still report the queue as its own, so keep the report with the highest term.
-        let queues = Dictionary(grouping: parts.flatMap(\.queues), by: \.balance.id)
+        let queues = Dictionary(grouping: reports.flatMap(\.queues), by: \.balance.id)
             .compactMapValues { $0.max { $0.term < $1.term } }
-        let names = Dictionary(uniqueKeysWithValues: parts.map { ($0.number, $0.name) })
-        var failure: EndpointError?
+        let nodeNames = Dictionary(uniqueKeysWithValues: reports.map { ($0.number, $0.name) })
+        var firstFailure: EndpointError?
         let balances = queues.values.map(\.balance).sorted { $0.id < $1.id }
-        for move in LeaderBalance.moves(balances, nodes: names.keys.sorted()) {
-            guard let id = queues[move.id]?.id, let name = names[move.to] else { continue }
+        for move in LeaderBalance.moves(balances, nodes: nodeNames.keys.sorted()) {
+            guard let id = queues[move.id]?.id, let name = nodeNames[move.to] else { continue }
             do throws(EndpointError) {
                 try await transferLeader(vhost: id.vhost, queue: id.name, to: name)
             } catch {
-                failure = failure ?? error
+                firstFailure = firstFailure ?? error
             }
         }
-        if let failure { throw failure }
+        if let firstFailure { throw firstFailure }
     }
 
     /// Runs `work` on the leader of a quorum queue, passing the number of the node called `name`.
@@ -89,13 +89,13 @@ extension EmbeddedEndpoint: ReplicaInspecting {
             guard let number = node.number(of: name) else {
                 return reply(.failure(.notFound("node '\(name)' in the cluster")))
             }
-            guard let found = node.topology.virtualHosts[vhost]?.queuesByName[queue] else {
+            guard let targetQueue = node.topology.virtualHosts[vhost]?.queuesByName[queue] else {
                 return reply(.failure(.notFound(resource)))
             }
-            guard found.settings.isQuorum else {
+            guard targetQueue.settings.isQuorum else {
                 return reply(.failure(.refused(resource, reason: "it is not a quorum queue")))
             }
-            guard let member = node.quorum.member(found.id) else {
+            guard let member = node.quorum.member(targetQueue.id) else {
                 return reply(.failure(.refused(resource, reason: QuorumMember.Refusal.notLeader.text)))
             }
             do throws(QuorumMember.Refusal) {

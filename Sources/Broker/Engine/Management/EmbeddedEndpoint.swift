@@ -43,13 +43,13 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
     /// The broker's totals and message rates, summed over all nodes.
     /// - Throws: `unreachable` if the node has stopped.
     package func overview() async throws(EndpointError) -> Overview {
-        let (known, parts, _) = try await askAboutObjects { node, reply in
+        let (baseOverview, parts, _) = try await askAboutObjects { node, reply in
             var totals = QueueSums()
             node.visitQueues(
                 { if account?.sees(vhost: $0.virtualHost.name) ?? true { totals.add($0) } },
                 finished: { reply(node.overview(totals)) })
         }
-        return limited(combined(known, parts))
+        return limited(combined(baseOverview, parts))
     }
 
     /// The single node, or all nodes of the cluster.
@@ -62,25 +62,25 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
     /// One queue with its consumers.
     /// - Throws: `notFound` if there is no such queue; `unreachable` if the node has stopped.
     package func queue(vhost: String, name: String) async throws(EndpointError) -> QueueInfo {
-        let known = try await queue(vhost: vhost, name: name, on: loop)
+        let localInfo = try await queue(vhost: vhost, name: name, on: loop)
         // A missing `state` means that the queue's contents are on another node, which must be asked instead.
-        guard known.state == nil, let cluster else { return known }
-        if known.type == .quorum {
-            return try await quorumQueue(known.id) ?? Self.placeholder(known, isUp: false)
+        guard localInfo.state == nil, let cluster else { return localInfo }
+        if localInfo.type == .quorum {
+            return try await quorumQueue(localInfo.id) ?? Self.placeholder(localInfo, isUp: false)
         }
-        guard let home = known.node else { return known }
-        return try await queue(known, at: home, in: cluster)
+        guard let home = localInfo.node else { return localInfo }
+        return try await queue(localInfo, at: home, in: cluster)
     }
 
     /// A queue as one node describes it.
     func queue(
         vhost: String, name: String, on loop: any NodeLoop
     ) async throws(EndpointError) -> QueueInfo {
-        let found: QueueInfo?? = try await ask(loop) { node, reply in
+        let answer: QueueInfo?? = try await ask(loop) { node, reply in
             guard let queue = node.topology.virtualHosts[vhost]?.queuesByName[name] else { return reply(.some(nil)) }
             reply(.some(node.info(of: queue)))
         }
-        guard case .some(.some(let info)) = found else {
+        guard case .some(.some(let info)) = answer else {
             throw .notFound(Self.title(queue: name, vhost))
         }
         return info
@@ -97,12 +97,13 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
         let definition = QueueDefinition(
             isDurable: settings.durable, isAutoDelete: settings.autoDelete,
             arguments: try FieldTable(settings.arguments, about: resource))
-        let other = settings.node.flatMap(reachableLoop)
-        if let node = settings.node, node != address, other == nil {
+        let requestedLoop = settings.node.flatMap(reachableLoop)
+        if let node = settings.node, node != address, requestedLoop == nil {
             throw .refused(resource, reason: "Node \(node) could not be contacted")
         }
         _ = try await carryOut(
-            .declareQueue(name: name, settings: definition, passive: false), in: vhost, about: resource, on: other)
+            .declareQueue(name: name, settings: definition, passive: false), in: vhost, about: resource,
+            on: requestedLoop)
     }
 
     /// Deletes a queue with its messages.
@@ -110,6 +111,7 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
     package func deleteQueue(
         vhost: String, name: String, ifEmpty: Bool, ifUnused: Bool
     ) async throws(EndpointError) {
+        // This throws if the queue does not exist. The deletion alone would succeed in that case.
         _ = try await queue(vhost: vhost, name: name)
         _ = try await carryOut(
             .deleteQueue(name: name, ifUnused: ifUnused, ifEmpty: ifEmpty), in: vhost,

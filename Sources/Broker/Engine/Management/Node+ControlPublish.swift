@@ -46,9 +46,9 @@ extension Node {
         awaitConfirm(from: queues, outcome) { failure in
             guard let failure else { return completed(.success(!queues.isEmpty)) }
             // A refusal by a local queue keeps RabbitMQ's exact message.
-            let others = queues.count > 1 && outcome != .refused ? "; other queues may have it" : ""
+            let suffix = queues.count > 1 && outcome != .refused ? "; other queues may have it" : ""
             let reason = failure.code == .notFound ? failure.text : failure.explanation
-            completed(.failure(.refused(resource, reason: reason + others)))
+            completed(.failure(.refused(resource, reason: reason + suffix)))
         }
     }
 
@@ -81,11 +81,11 @@ extension Node {
         } catch {
             throw .refused(resource, reason: error.text)
         }
-        let isTaken = message.body.withUnsafeBytes { assembly.append($0, in: self) }
-        assert(isTaken, "the header announces the body's size")
-        let whole = assembly.publish(on: route)
-        if topology.isTracing { firehose.published(whole, on: nil) }
-        return (whole.queues, publish(whole, from: .control))
+        let didFit = message.body.withUnsafeBytes { assembly.append($0, in: self) }
+        assert(didFit, "the header announces the body's size")
+        let routedMessage = assembly.publish(on: route)
+        if topology.isTracing { firehose.published(routedMessage, on: nil) }
+        return (routedMessage.queues, publish(routedMessage, from: .control))
     }
 }
 

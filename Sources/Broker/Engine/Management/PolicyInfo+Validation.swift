@@ -29,8 +29,8 @@ extension PolicyInfo {
 
     private var definitionProblem: String? {
         if definition.isEmpty { return "no policy provided" }
-        let sorted = definition.sorted { $0.key < $1.key }
-        for (name, value) in sorted {
+        let sortedSettings = definition.sorted { $0.key < $1.key }
+        for (name, value) in sortedSettings {
             guard let setting = PolicySetting.byName[name], !setting.takes(value) else { continue }
             return "\(value.erlangTerm) is not a valid \(setting.noun)"
         }
@@ -40,11 +40,11 @@ extension PolicyInfo {
         {
             return "\(locator.erlangTerm) invalid queue-master-locator value"
         }
-        let unknown = sorted.filter {
+        let unknownSettings = sortedSettings.filter {
             PolicySetting.byName[$0.key] == nil && !Self.mirroring.contains($0.key) && $0.key != "queue-master-locator"
         }
-        if !unknown.isEmpty {
-            let pairs = unknown.map { "{\(JSONValue.string($0.key).erlangTerm),\($0.value.erlangTerm)}" }
+        if !unknownSettings.isEmpty {
+            let pairs = unknownSettings.map { "{\(JSONValue.string($0.key).erlangTerm),\($0.value.erlangTerm)}" }
             return "[\(pairs.joined(separator: ","))] are not recognised policy settings"
         }
         return nil

@@ -8,9 +8,9 @@ final class QuorumFetch {
     private let mode: AckMode
     private let truncate: Int?
     private var messages: [FetchedMessage] = []
-    private var bytes = 0
+    private var fetchedBytes = 0
     /// The pseudo-consumers that hold the messages until all have been read.
-    private var held: [UInt64] = []
+    private var pseudoConsumers: [UInt64] = []
 
     init(_ queue: QuorumQueue, count: Int, mode: AckMode, truncate: Int?) {
         self.queue = queue
@@ -23,21 +23,23 @@ final class QuorumFetch {
     func begin(
         in node: Node, _ completed: @escaping (Result<[FetchedMessage], ProtocolException>) -> Void
     ) {
-        guard messages.count < count, bytes < Limits.fetchedBodyBytes, !queue.isDeleted else { return end(completed) }
+        guard messages.count < count, fetchedBytes < Limits.fetchedBodyBytes, !queue.isDeleted else {
+            return end(completed)
+        }
         node.request(.get(queue: queue.queue.name, noAck: false), in: queue.queue.virtualHost.name) { [self] answer in
             switch answer {
             case .got(let entry, let source):
                 messages.append(node.message(entry, in: source, truncate: truncate))
-                bytes += messages.last?.payload.count ?? 0
-                held.append(entry.subscription)
-                let how: QuorumSettlement? =
+                fetchedBytes += messages.last?.payload.count ?? 0
+                pseudoConsumers.append(entry.subscription)
+                let settlement: QuorumSettlement? =
                     switch mode {
                     case .remove: .ack
                     case .rejectRemove: .discard
                     // `giveBack` ends the pseudo-consumer, which requeues the message.
                     case .requeue, .rejectRequeue: nil
                     }
-                if let how { queue.settle(entry.subscription, entry.sequence, how) }
+                if let settlement { queue.settle(entry.subscription, entry.sequence, settlement) }
                 node.store.release(entry.record)
                 begin(in: node, completed)
             // Report a failure only if no message has been read yet. Otherwise the messages already read must reach the
@@ -56,7 +58,7 @@ final class QuorumFetch {
     }
 
     private func giveBack() {
-        for id in held { queue.end(id) }
-        held = []
+        for id in pseudoConsumers { queue.end(id) }
+        pseudoConsumers = []
     }
 }

@@ -25,31 +25,36 @@ struct SettingsCopy: Sendable {
     /// The effective settings. They include the configured users, and leave out the settings of users that have been
     /// deleted.
     func list(_ kinds: [Setting.Kind], vhost: String? = nil, name: String? = nil) -> [Setting] {
-        let fixed = users.fixed.map(\.name).filter { name == nil || $0.exact == name.exact }
-        func stored(_ kind: Setting.Kind, in table: SettingTable) -> [Setting] {
+        let configuredNames = users.fixed.map(\.name).filter { name == nil || $0.exact == name.exact }
+        func storedSettings(_ kind: Setting.Kind, in table: SettingTable) -> [Setting] {
             table.list(kind, name: name).filter { !$0.id.kind.belongsToUser || has(user: $0.id.name) }
         }
-        let ofBroker = kinds.filter { !$0.isOfVhost }.flatMap { kind -> [Setting] in
-            guard kind == .user else { return stored(kind, in: global) }
-            let others = stored(kind, in: global).filter { users.user(named: $0.id.name) == nil }
-            return (fixed.compactMap(users.user(named:)).map(Setting.user) + others).sorted { $0.id.name < $1.id.name }
+        func brokerSettings(_ kind: Setting.Kind) -> [Setting] {
+            guard kind == .user else { return storedSettings(kind, in: global) }
+            let configuredUsers = configuredNames.compactMap(users.user(named:)).map(Setting.user)
+            // A configured user hides a stored user of the same name.
+            let storedUsers = storedSettings(kind, in: global).filter { users.user(named: $0.id.name) == nil }
+            return (configuredUsers + storedUsers).sorted { $0.id.name < $1.id.name }
         }
-        let ofHosts = (vhost.map { [$0] } ?? hosts.sortedNames).flatMap { vhost -> [Setting] in
-            guard let table = hosts[vhost] else { return [] }
-            return kinds.filter(\.isOfVhost).flatMap { kind -> [Setting] in
-                switch kind {
-                case .vhost: return [table[.vhost] ?? .vhost(VhostMetadata(name: vhost))]
-                case .permission:
-                    let implied = fixed.filter { !table.has(.permission, $0) }
-                        .compactMap { users.permission(of: $0, in: vhost, table, isStored: false) }
-                    return (stored(kind, in: table) + implied.map(Setting.permission)).sorted {
-                        $0.id.name < $1.id.name
-                    }
-                default: return stored(kind, in: table)
-                }
+        func vhostSettings(_ kind: Setting.Kind, of vhost: String, in table: SettingTable) -> [Setting] {
+            switch kind {
+            case .vhost: return [table[.vhost] ?? .vhost(VhostMetadata(name: vhost))]
+            case .permission:
+                // A configured user without a stored permission may do everything.
+                let impliedPermissions = configuredNames.filter { !table.has(.permission, $0) }
+                    .compactMap { users.permission(of: $0, in: vhost, table, isStored: false) }
+                let permissions = storedSettings(kind, in: table) + impliedPermissions.map(Setting.permission)
+                return permissions.sorted { $0.id.name < $1.id.name }
+            default: return storedSettings(kind, in: table)
             }
         }
-        return ofBroker + ofHosts
+        var settings = kinds.filter { !$0.isOfVhost }.flatMap(brokerSettings)
+        let vhostNames = vhost.map { [$0] } ?? hosts.sortedNames
+        for vhostName in vhostNames {
+            guard let table = hosts[vhostName] else { continue }
+            for kind in kinds where kind.isOfVhost { settings += vhostSettings(kind, of: vhostName, in: table) }
+        }
+        return settings
     }
 }
 

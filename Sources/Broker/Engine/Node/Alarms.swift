@@ -74,11 +74,11 @@ struct Alarms {
     mutating func shareRoom(memoryInUse: Int) {
         // An unacknowledged message takes more memory than a ready one. Assume that all ready messages will be
         // delivered.
-        let growth = MemoryLayout<UnackedDelivery>.stride - MemoryLayout<QueueEntry>.stride
-        let expected = memoryInUse + growth * queueScan.sums.readyMessages
-        let isTight = expected > memoryLimit / 100 * Limits.memoryTightPercent
-        let share = max((memoryLimit - expected) / Limits.memoryShares, Limits.minPublishedBytes)
-        publishAllowance = isTight ? share : .max
+        let growthPerMessage = MemoryLayout<UnackedDelivery>.stride - MemoryLayout<QueueEntry>.stride
+        let expectedBytes = memoryInUse + growthPerMessage * queueScan.sums.readyMessages
+        let isTight = expectedBytes > memoryLimit / 100 * Limits.memoryTightPercent
+        let allowance = max((memoryLimit - expectedBytes) / Limits.memoryShares, Limits.minPublishedBytes)
+        publishAllowance = isTight ? allowance : .max
     }
 
     mutating func endMeasurement() { quietChecks += 1 }
@@ -87,8 +87,12 @@ struct Alarms {
     /// whether this call raised the alarm.
     mutating func update(memoryInUse: Int) -> Bool {
         let wasShort = isMemoryShort
-        isMemoryShort =
-            wasShort ? memoryInUse >= memoryLimit / 100 * Limits.memoryResumePercent : memoryInUse > memoryLimit
+        if wasShort {
+            let resumeBytes = memoryLimit / 100 * Limits.memoryResumePercent
+            isMemoryShort = memoryInUse >= resumeBytes
+        } else {
+            isMemoryShort = memoryInUse > memoryLimit
+        }
         return isMemoryShort && !wasShort
     }
 

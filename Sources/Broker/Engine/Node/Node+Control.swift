@@ -65,7 +65,7 @@ extension Node {
     func visitChannels(_ visit: @escaping (Channel) -> Void, finished: @escaping () -> Void) {
         // Store each connection with its channel, because a channel does not retain its connection.
         let channels = clientConnections.flatMap { connection in connection.sortedChannels.map { (connection, $0) } }
-        inTicks(channels, { if $0.1.phase != .ended { visit($0.1) } }, finished: finished)
+        inTicks(channels, { _, channel in if channel.phase != .ended { visit(channel) } }, finished: finished)
     }
 
     /// Visits every unacknowledged delivery, a slice per tick. If `change` returns an entry, it replaces the delivery's
@@ -75,25 +75,26 @@ extension Node {
             @escaping (Node, QueueEntry, Queue, ChannelReference, _ tag: UInt64) -> QueueEntry?,
         finished: @escaping (Node) -> Void
     ) {
-        var channels = sortedConnections.flatMap { connection in connection.sortedChannels.map(\.reference) }[...]
-        var after: UInt64 = 0
+        let references = sortedConnections.flatMap { connection in connection.sortedChannels.map(\.reference) }
+        var remainingChannels = references[...]
+        var lastVisitedTag: UInt64 = 0
         later(
             .control { node in
                 for _ in 0..<node.slice(Limits.channelsPerSlice) {
-                    guard let reference = channels.first else {
+                    guard let reference = remainingChannels.first else {
                         finished(node)
                         return true
                     }
                     if let channel = node.channel(reference),
-                        let last = channel.unacked.update(
-                            after: after, limit: node.slice(Limits.unackedPerSlice),
+                        let stoppedAtTag = channel.unacked.update(
+                            after: lastVisitedTag, limit: node.slice(Limits.unackedPerSlice),
                             { change(node, $0.entry, $1, reference, $0.tag) })
                     {
-                        after = last
+                        lastVisitedTag = stoppedAtTag
                         return false
                     }
-                    channels = channels.dropFirst()
-                    after = 0
+                    remainingChannels = remainingChannels.dropFirst()
+                    lastVisitedTag = 0
                 }
                 return false
             })
@@ -120,22 +121,22 @@ extension Node {
 struct ControlAnswers {
     typealias Callback = (NodeAnswer) -> Void
 
-    private var waiting: [UInt64: Callback] = [:]
-    private var last: UInt64 = 0
+    private var callbacks: [UInt64: Callback] = [:]
+    private var lastNumber: UInt64 = 0
 
-    func isAwaited(_ number: UInt64) -> Bool { waiting[number] != nil }
+    func isAwaited(_ number: UInt64) -> Bool { callbacks[number] != nil }
 
     mutating func add(_ completed: @escaping Callback) -> UInt64 {
-        last += 1
-        waiting[last] = completed
-        return last
+        lastNumber += 1
+        callbacks[lastNumber] = completed
+        return lastNumber
     }
 
-    mutating func remove(_ number: UInt64) -> Callback? { waiting.removeValue(forKey: number) }
+    mutating func remove(_ number: UInt64) -> Callback? { callbacks.removeValue(forKey: number) }
 
     /// Removes and returns all callbacks, the oldest first.
     mutating func removeAll() -> [Callback] {
-        defer { waiting = [:] }
-        return waiting.sorted { $0.key < $1.key }.map(\.value)
+        defer { callbacks = [:] }
+        return callbacks.sorted { $0.key < $1.key }.map(\.value)
     }
 }

@@ -4,30 +4,31 @@ extension Node {
     /// this tick has already requeued a slice. The rest follows in later ticks.
     func giveBack(_ unacked: inout Unacked, keeping consumers: [Consumer], exceptPending: Bool) {
         let count = unacked.count
-        var taken = Unacked()
-        swap(&taken, &unacked)
-        let returning = Returning(taken, consumers, exceptPending: exceptPending)
+        var deliveries = Unacked()
+        swap(&deliveries, &unacked)
+        let returning = Returning(deliveries, consumers, exceptPending: exceptPending)
         let slice = slice(Limits.sliceEntries)
         guard work.mayGiveBack(count, slice: slice) else { return later(.giveBack(returning)) }
-        if !returning.continueReturning(in: self) { later(.giveBack(returning)) }
+        let isDone = returning.continueReturning(in: self)
+        if !isDone { later(.giveBack(returning)) }
     }
 
     /// Cancels consumers at once and removes them from their queues: the first slice now, the others in later ticks.
     func cancel(_ consumers: [Consumer]) {
         // Store each queue with its consumer, because a consumer does not retain its queue.
         // order-free: an array
-        var ending = consumers.filter { !$0.isCancelled }.map { (consumer: $0, queue: $0.queue) }[...]
-        for (consumer, queue) in ending { queue.cancel(consumer) }
-        let count = slice(Limits.consumersPerSlice)
+        var remainingConsumers = consumers.filter { !$0.isCancelled }.map { (consumer: $0, queue: $0.queue) }[...]
+        for (consumer, queue) in remainingConsumers { queue.cancel(consumer) }
+        let sliceSize = slice(Limits.consumersPerSlice)
         inSlices { node in
-            for (consumer, queue) in ending.prefix(count) {
+            for (consumer, queue) in remainingConsumers.prefix(sliceSize) {
                 queue.remove(consumer)
                 node.topology.letGo(of: queue)
                 if queue.isForReplies { node.endReplies(to: queue) }
                 if queue.isAbandoned { node.submit(.reap(queueID: queue.id), from: .node, in: queue.virtualHost) }
             }
-            ending = ending.dropFirst(count)
-            return ending.isEmpty
+            remainingConsumers = remainingConsumers.dropFirst(sliceSize)
+            return remainingConsumers.isEmpty
         }
     }
 
@@ -40,16 +41,16 @@ extension Node {
     /// node.
     func tellConsumers(of queue: Queue) {
         let relayed = queue.relayed
-        var ending = queue.consumers.all[...]
-        let count = slice(Limits.consumersPerSlice)
+        var remainingConsumers = queue.consumers.all[...]
+        let sliceSize = slice(Limits.consumersPerSlice)
         inSlices { [queue] _ in
-            for consumer in ending.prefix(count)
+            for consumer in remainingConsumers.prefix(sliceSize)
             where !consumer.isCancelled && relayed?.willTellEnd(of: consumer) != true {
                 consumer.channel.queueDeleted(under: consumer)
             }
-            ending = ending.dropFirst(count)
+            remainingConsumers = remainingConsumers.dropFirst(sliceSize)
             // Using `queue` here makes the closure retain it. The consumers do not retain their queue.
-            return ending.isEmpty || queue.consumers.isEmpty
+            return remainingConsumers.isEmpty || queue.consumers.isEmpty
         }
     }
 

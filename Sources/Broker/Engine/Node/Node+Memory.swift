@@ -28,7 +28,8 @@ extension Node {
             store.eviction.evictUnacked(inMemoryCheck: alarms.memoryWindow)
             alarms.endMeasurement()
         }
-        if alarms.update(memoryInUse: memoryInUse) { quorum.memoryIsShort() }
+        let didRaiseAlarm = alarms.update(memoryInUse: memoryInUse)
+        if didRaiseAlarm { quorum.memoryIsShort() }
         if wasShort, !alarms.isShort { resumeReading() }
         if wasShort != alarms.isShort {
             report(.publishersBlocked(reason: alarms.isShort ? alarms.shortageReason : nil))
@@ -102,14 +103,16 @@ extension Node {
                 channel.giveBack()
             }
         }
-        let begun = alarms.removePaused { $0.isRelay && $0.unfinished.bytes > 0 }
-        for relay in begun { relay.memoryIsFree() }
+        let unfinishedRelays = alarms.removePaused { $0.isRelay && $0.unfinished.bytes > 0 }
+        for relay in unfinishedRelays { relay.memoryIsFree() }
     }
 
     func resumeReading() {
         guard !alarms.paused.isEmpty else { return }
-        let waiting = alarms.removePaused { _ in true }
-        var seen: Set<ConnectionID> = []
-        for connection in waiting where seen.insert(connection.id).inserted { connection.memoryIsFree() }
+        let pausedConnections = alarms.removePaused { _ in true }
+        var resumedIDs: Set<ConnectionID> = []
+        for connection in pausedConnections where resumedIDs.insert(connection.id).inserted {
+            connection.memoryIsFree()
+        }
     }
 }

@@ -84,19 +84,20 @@ extension Node {
             return
         }
         while let proposal = work.nextProposal() {
-            let concernsDurable = survives(proposal.change)
+            let affectsDurableObjects = survives(proposal.change)
             let outcome = apply(proposal.change, index: topology.index + 1)
             // A failed change had no effect, so it is not journaled.
-            let survives = if case .failed = outcome { false } else { concernsDurable }
-            if survives { store.topology.journal(proposal.change, index: topology.index) }
-            let hasCascade = store.topology.journalCascade()
-            var binding: Channel?
+            let mustJournal = if case .failed = outcome { false } else { affectsDurableObjects }
+            if mustJournal { store.topology.journal(proposal.change, index: topology.index) }
+            let didJournalCascade = store.topology.journalCascade()
+            // After a bind, the channel may handle further binds while the answer waits for the disk.
+            var bindingChannel: Channel?
             if case .bind = proposal.change, case .channel(let reference) = proposal.origin {
-                binding = channel(reference)
+                bindingChannel = channel(reference)
             }
-            binding?.bound()
-            defer { binding?.replay() }
-            if survives || hasCascade {
+            bindingChannel?.bound()
+            defer { bindingChannel?.replay() }
+            if mustJournal || didJournalCascade {
                 // The answer promises that the change survives a restart.
                 store.whenDurable(.answer(proposal.origin, outcome))
             } else {
@@ -192,9 +193,9 @@ extension Node {
         _ name: String, by origin: Origin, in host: VirtualHost
     ) throws(ProtocolException) -> Queue {
         guard let queue = host.queuesByName[name] else { throw .noQueue(name, host.name) }
-        if let owner = queue.settings.exclusiveOwner, owner != origin.connection || !queue.isLocal {
-            throw .locked(name, host.name)
-        }
+        guard let owner = queue.settings.exclusiveOwner else { return queue }
+        // Connection ids are unique only within a node, so the queue must be on this node too.
+        guard owner == origin.connection, queue.isLocal else { throw .locked(name, host.name) }
         return queue
     }
 
@@ -251,14 +252,20 @@ extension Node {
         let settings = passive ? settings : withDefaultType(settings, of: name, in: host)
         // Handle an existing queue that is not local. Redeclaring an exclusive queue is left to the metadata group
         // instead, because its owner may have disconnected and this node may not have applied the deletion yet.
-        if let known = host.queuesByName[name], !known.isLocal, passive || known.settings.exclusiveOwner == nil {
-            if passive { _ = try usableQueue(name, by: origin, in: host) } else { try checkEquivalent(known, settings) }
+        if let existingQueue = host.queuesByName[name], !existingQueue.isLocal,
+            passive || existingQueue.settings.exclusiveOwner == nil
+        {
+            if passive {
+                _ = try usableQueue(name, by: origin, in: host)
+            } else {
+                try checkEquivalent(existingQueue, settings)
+            }
             // Only the node that hosts or leads the queue knows what is in it.
-            return try known.carryOut(request, from: origin)
+            return try existingQueue.carryOut(request, from: origin)
         }
         // A queue that has lost its owner or its last consumer is deleted once its remaining dead letters have been
         // published. The declaration waits for that, and then makes a new queue.
-        if let known = host.queuesByName[name], hasNoOwner(known), let classic = known.classic {
+        if let existingQueue = host.queuesByName[name], hasNoOwner(existingQueue), let classic = existingQueue.classic {
             // Another node is declaring the queue on behalf of its client. Tell that node to retry, because the queue
             // is about to be deleted.
             if classic.deadLettering.deletion != nil, isRelayed(origin) { return .moved }
@@ -269,9 +276,9 @@ extension Node {
             try QueueArguments.check(settings, queue: name, virtualHost: host.name)
         } catch {
             // Invalid arguments must not create a queue. For an existing queue, only the known arguments are compared.
-            guard let known = host.queuesByName[name] else { throw error }
-            try checkEquivalent(known, settings)
-            return try known.carryOut(request, from: origin)
+            guard let existingQueue = host.queuesByName[name] else { throw error }
+            try checkEquivalent(existingQueue, settings)
+            return try existingQueue.carryOut(request, from: origin)
         }
         try checkQueueLimit(for: name, in: host)
         return propose(.declareQueue(virtualHost: host.name, name: name, settings: settings), from: origin)

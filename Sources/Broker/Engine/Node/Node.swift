@@ -172,7 +172,7 @@ package final class Node {
     func retire(_ queue: Queue) -> Int {
         if countsChurn(of: queue) { statistics.queueDeleted() }
         topology.remove(queue)
-        let count = queue.quorum?.counts.messages ?? queue.stored?.readyCount ?? 0
+        let readyCount = queue.quorum?.counts.messages ?? queue.stored?.readyCount ?? 0
         queue.stored?.discardReady()
         tellConsumers(of: queue)
         // Retry the postponed requests so that they fail, now that the queue no longer exists.
@@ -182,7 +182,7 @@ package final class Node {
         queue.quorum?.deleted()
         rollForward.queueDeleted(queue.id)
         queue.endMirroring()
-        return count
+        return readyCount
     }
 
     func schedule(_ queue: Queue) {
@@ -267,12 +267,12 @@ package final class Node {
 
     private func deliver() {
         var budget = slice(Limits.deliveriesPerTick)
-        var turns = work.scheduled.count
-        var index = 0
-        while index < work.scheduled.count, turns > 0, budget > 0 {
-            let queue = work.scheduled[index]
-            index += 1
-            turns -= 1
+        var turnsLeft = work.scheduled.count
+        var servedCount = 0
+        while servedCount < work.scheduled.count, turnsLeft > 0, budget > 0 {
+            let queue = work.scheduled[servedCount]
+            servedCount += 1
+            turnsLeft -= 1
             let share = min(budget, Limits.deliveriesPerTurn)
             guard let classic = queue.stored else { continue }
             let unusedShare = classic.deliver(budget: share)
@@ -284,7 +284,7 @@ package final class Node {
                 classic.isScheduled = false
             }
         }
-        work.endTurns(index)
+        work.endTurns(servedCount)
     }
 
     private func flush(_ connection: Connection) {
@@ -320,10 +320,12 @@ package final class Node {
     /// may create hundreds of them in one tick.
     private func carryOutTasks() {
         var budget = Limits.sliceEntries
-        for _ in 0...work.taskCount / Limits.waitingTasksPerExtraTask {
+        let extraTasks = work.taskCount / Limits.waitingTasksPerExtraTask
+        for _ in 0...extraTasks {
             guard budget > 0, let task = work.nextTask() else { return }
             budget -= task.sliceSize
-            guard carryOut(task) else { return work.add(task: task) }
+            let isFinished = carryOut(task)
+            guard isFinished else { return work.add(task: task) }
         }
     }
 
@@ -350,7 +352,7 @@ package final class Node {
     /// A unique name: the prefix and 22 random characters of RabbitMQ's alphabet (`rabbit_guid`).
     func uniqueName(prefix: String) -> String {
         let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_".utf8)
-        let letters = (0..<22).map { _ in alphabet[Int(random.next() & 63)] }
+        let letters = (0..<22).map { _ in alphabet[randomNumber(below: alphabet.count)] }
         return prefix + String(decoding: letters, as: UTF8.self)
     }
 }

@@ -8,8 +8,9 @@ enum Origin: Hashable {
     case control(UInt64)
     /// The node itself, which needs no answer. A cluster retries until the request has been carried out.
     case node
-    /// A regular check of the node, which needs no answer. A cluster gives the request up after a while, because it may
-    /// be out of date by then. The next check asks again if necessary.
+    /// A periodic check on this node, such as the one for expired queues. It needs no answer. In a cluster the request
+    /// times out instead of being retried forever, because it may become outdated. The next check repeats the request
+    /// if it is still needed.
     case check
 
     /// The connection that made the request, if any. It is used to check access to exclusive queues.

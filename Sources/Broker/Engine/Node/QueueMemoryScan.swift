@@ -21,20 +21,20 @@ struct QueueMemoryScan {
 
     /// Reads the next slice; returns whether a scan has ended with it.
     mutating func proceed(_ queues: borrowing SlotList<Queue>) -> Bool {
-        guard var (rest, found) = running else { return false }
+        guard var (unreadSlots, partialSums) = running else { return false }
         // Start over if the list has been compacted, because unread queues have then moved to the front.
-        if rest.upperBound > queues.slots.count {
-            rest = queues.slots.indices
-            found = Sums()
+        if unreadSlots.upperBound > queues.slots.count {
+            unreadSlots = queues.slots.indices
+            partialSums = Sums()
         }
-        for case let queue? in queues.slots[rest.prefix(Limits.countedPerSlice)] {
+        for case let queue? in queues.slots[unreadSlots.prefix(Limits.countedPerSlice)] {
             guard let stored = queue.stored else { continue }
-            found.residentBytes += stored.residentBytes
-            found.readyMessages += stored.readyCount
+            partialSums.residentBytes += stored.residentBytes
+            partialSums.readyMessages += stored.readyCount
         }
-        rest = rest.dropFirst(Limits.countedPerSlice)
-        running = rest.isEmpty ? nil : (rest, found)
-        if rest.isEmpty { sums = found }
-        return rest.isEmpty
+        unreadSlots = unreadSlots.dropFirst(Limits.countedPerSlice)
+        running = unreadSlots.isEmpty ? nil : (unreadSlots, partialSums)
+        if unreadSlots.isEmpty { sums = partialSums }
+        return unreadSlots.isEmpty
     }
 }

@@ -34,8 +34,8 @@ struct Addressing {
             }
             copies += value.routingKeys
         }
-        if let blind = headers[CopyHeader.blind.rawValue] {
-            blindCopies = blind.routingKeys.distinct
+        if let blindHeader = headers[CopyHeader.blind.rawValue] {
+            blindCopies = blindHeader.routingKeys.distinct
             headers = FieldTable(headers.pairs.filter { $0.name != CopyHeader.blind.rawValue })
             parts.setHeaders(headers)
         }

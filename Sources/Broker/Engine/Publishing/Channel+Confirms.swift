@@ -9,21 +9,27 @@ extension Channel {
     @inline(__always) @discardableResult
     func registerConfirm(of publish: Publish, _ outcome: PublishOutcome, receivers: Int = 0) -> UInt64? {
         guard isConfirming else { return nil }
-        let leaders = publish.route.isMirrored && outcome != .refused ? node.mirrorsAwaited(publish.queues) : []
-        if let recorder = node.recorder, recorder.isWatching { record(publish, outcome, except: leaders, in: recorder) }
-        let others = leaders.count + receivers
-        let number = confirms.publish(waitingFor: UInt32(clamping: others + (outcome == .settled ? 0 : 1)))
+        let mirrorLeaders = publish.route.isMirrored && outcome != .refused ? node.mirrorsAwaited(publish.queues) : []
+        if let recorder = node.recorder, recorder.isWatching {
+            record(publish, outcome, except: mirrorLeaders, in: recorder)
+        }
+        let remoteEvents = mirrorLeaders.count + receivers
+        // A local disk write or refusal counts as one more event.
+        let localEvents = outcome == .settled ? 0 : 1
+        let number = confirms.publish(waitingFor: UInt32(clamping: remoteEvents + localEvents))
         switch outcome {
-        case .settled: if others == 0 { noteConfirms() }
+        case .settled: if remoteEvents == 0 { noteConfirms() }
         case .refused: settleConfirms(number, through: number, isRefused: true)
         case .mustBeDurable:
             // Allow an early confirm (once consumers have acked the message) only if the publish waits for nothing but
             // the disk. The disk write still completes later, and would otherwise be mistaken for one of the other
             // awaited events.
-            if others == 0, let record = publish.message.record { node.allowEarlyConfirm(number, of: self, record) }
+            if remoteEvents == 0, let record = publish.message.record {
+                node.allowEarlyConfirm(number, of: self, record)
+            }
             node.store.confirmWhenDurable(self, publish: number)
         }
-        for leader in leaders { leader.wait(.confirm(self, number: number)) }
+        for leader in mirrorLeaders { leader.wait(.confirm(self, number: number)) }
         return number
     }
 

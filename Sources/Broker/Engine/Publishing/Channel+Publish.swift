@@ -36,9 +36,13 @@ extension Channel {
     ) throws(ProtocolException) -> Int? {
         // A partly received transaction is read to its end even during a memory alarm, because only its commit frees
         // its memory.
-        let hasBegun = transaction?.publishes.isEmpty == false
+        let hasPartialTransaction = transaction?.publishes.isEmpty == false
         let isFull =
-            hasBegun ? node.alarms.isDiskShort : node.alarms.isShort || connection.hasPublishedItsShare(in: node)
+            if hasPartialTransaction {
+                node.alarms.isDiskShort
+            } else {
+                node.alarms.isShort || connection.hasPublishedItsShare(in: node)
+            }
         if isFull || node.isDiskBehind {
             connection.pauseReading()
             return nil
@@ -55,7 +59,7 @@ extension Channel {
         _ key: UnsafeRawBufferPointer, on route: CachedRoute, isMandatory: Bool, _ frame: ParsedFrame,
         _ rest: UnsafeRawBufferPointer, in node: Node
     ) throws(ProtocolException) -> Int {
-        if let (content, body, used) = wholeContent(in: rest, after: frame.byteCount), !content.scan.hasAddresses,
+        if let (content, body, usedBytes) = wholeContent(in: rest, after: frame.byteCount), !content.scan.hasAddresses,
             !node.topology.isTracing
         {
             try check(content)
@@ -63,20 +67,20 @@ extension Channel {
             let queues = route.queues(for: content.payload)
             var record: RecordPosition?
             if !queues.isEmpty || isMandatory || !route.replies.isEmpty {
-                let fresh = node.store.memory.allocate(
+                let newRecord = node.store.memory.allocate(
                     MessageRecord.byteCount(
                         key: key.count, header: content.payload.count, body: body.count, isChunked: false))
-                let target = MessageRecord.begin(
-                    node.store.memory.bytes(of: fresh), key: key, header: content.payload,
+                let bodyStart = MessageRecord.begin(
+                    node.store.memory.bytes(of: newRecord), key: key, header: content.payload,
                     bodyBytes: body.count, isChunked: false)
-                if let start = body.baseAddress { target.copyMemory(from: start, byteCount: body.count) }
-                record = fresh
+                if let start = body.baseAddress { bodyStart.copyMemory(from: start, byteCount: body.count) }
+                record = newRecord
             }
             let message = PublishedMessage(
                 record: record, bodyBytes: body.count, isPersistent: content.scan.deliveryMode == 2, lifetime: lifetime,
                 isMandatory: isMandatory)
             accept(Publish(message: message, route: route, queues: queues), in: node)
-            return used
+            return usedBytes
         }
         assembly = PublishAssembly(route: route, key: Array(key), isMandatory: isMandatory)
         #if PLANTED_FAULTS
@@ -91,7 +95,9 @@ extension Channel {
 
     @inline(__always)
     private func route(_ publish: PublishMethod, in node: Node) throws(ProtocolException) -> CachedRoute {
-        if let known = lastRoute, known.answers(publish.key, version: node.topology.version) { return known }
+        if let cachedRoute = lastRoute, cachedRoute.answers(publish.key, version: node.topology.version) {
+            return cachedRoute
+        }
         return try newRoute(publish)
     }
 
@@ -101,6 +107,7 @@ extension Channel {
                 key: publish.key, exchange: publish.exchange, routingKey: publish.routingKey,
                 in: connection.virtualHost, node: node)
         else {
+            // A missing permission is reported before a missing exchange.
             try connection.checkPublish(publish, on: nil)
             throw .noExchange(String(decoding: publish.exchange, as: UTF8.self), connection.virtualHost.name)
         }
@@ -132,16 +139,16 @@ extension Channel {
         in rest: UnsafeRawBufferPointer, after offset: Int
     ) -> (Content, UnsafeRawBufferPointer, used: Int)? {
         let frameMax = connection.frameMax
-        let behind = UnsafeRawBufferPointer(rebasing: rest[offset...])
-        guard let header = try? FrameParser.next(behind, maxFrameSize: frameMax), header.type == .header,
+        let afterMethod = UnsafeRawBufferPointer(rebasing: rest[offset...])
+        guard let header = try? FrameParser.next(afterMethod, maxFrameSize: frameMax), header.type == .header,
             header.channel == number, let scan = try? ContentHeaderScan(payload: header.payload)
         else { return nil }
         let content = Content(payload: header.payload, scan: scan)
         if scan.bodySize == 0 {
             return (content, UnsafeRawBufferPointer(start: nil, count: 0), offset + header.byteCount)
         }
-        let further = UnsafeRawBufferPointer(rebasing: behind[header.byteCount...])
-        guard let body = try? FrameParser.next(further, maxFrameSize: frameMax), body.type == .body,
+        let afterHeader = UnsafeRawBufferPointer(rebasing: afterMethod[header.byteCount...])
+        guard let body = try? FrameParser.next(afterHeader, maxFrameSize: frameMax), body.type == .body,
             body.channel == number, UInt64(body.payload.count) == scan.bodySize
         else { return nil }
         return (content, body.payload, offset + header.byteCount + body.byteCount)
@@ -213,16 +220,16 @@ extension Channel {
     }
 
     private func completeIfWhole() {
-        guard let whole = assembly, whole.isWhole else { return }
+        guard let message = assembly, message.isWhole else { return }
         assembly = nil
-        guard let route = whole.route.flatMap(current) else {
-            whole.abandon(in: node)
-            return fail(.noExchange(whole.route?.exchange.name ?? "", connection.virtualHost.name))
+        guard let route = message.route.flatMap(refreshed) else {
+            message.abandon(in: node)
+            return fail(.noExchange(message.route?.exchange.name ?? "", connection.virtualHost.name))
         }
-        let publish = whole.publish(on: route)
+        let publish = message.publish(on: route)
         if node.topology.isTracing { node.firehose.published(publish, on: self) }
         // Check the backlog again, because `receivePublish` did not know the queues that `CC` and `BCC` add.
-        if !whole.copies.isEmpty, isBackedUp(publish.route) { connection.pauseReading() }
+        if !message.copies.isEmpty, isBackedUp(publish.route) { connection.pauseReading() }
         #if PLANTED_FAULTS
             // The publish has been confirmed already.
             if node.plantedFault == .confirmBeforeEnqueue, isConfirming {
@@ -234,7 +241,7 @@ extension Channel {
 
     /// The up-to-date route, because the topology may have changed while the body was arriving. Nil if the exchange has
     /// been deleted.
-    private func current(_ route: CachedRoute) -> CachedRoute? {
+    private func refreshed(_ route: CachedRoute) -> CachedRoute? {
         guard route.version != node.topology.version else { return route }
         guard route.isRelayed else { return node.route(route.key, in: connection.virtualHost) }
         return route.key.withUnsafeBytes { relayRoute($0)?.route }

@@ -15,17 +15,17 @@ struct Confirms {
     /// The number of the last publish.
     private(set) var lastPublished: UInt64 = 0
     /// All publishes up to here are confirmed.
-    private var sent: UInt64 = 0
-    /// The number of consecutive publishes after `sent` that are settled but not yet confirmed.
+    private var confirmedUpTo: UInt64 = 0
+    /// The number of consecutive publishes after `confirmedUpTo` that are settled but not yet confirmed.
     private var settledRun: UInt64 = 0
-    /// All publishes after the settled run. Index 0 is publish number `sent + settledRun + 1`.
+    /// All publishes after the settled run. Index 0 is publish number `confirmedUpTo + settledRun + 1`.
     private var outstanding = OutstandingRing()
     /// The publishes settled in this tick that need a frame of their own, because they were refused or settled out of
     /// order.
     private var settledBeyond: [UInt64] = []
 
     /// Publishes not yet confirmed to the client.
-    var unconfirmed: Int { Int(lastPublished - sent) }
+    var unconfirmed: Int { Int(lastPublished - confirmedUpTo) }
     /// Whether `flush` has something to send.
     var hasUnsent: Bool { settledRun > 0 || !settledBeyond.isEmpty }
 
@@ -46,9 +46,9 @@ struct Confirms {
     mutating func settle(_ first: UInt64, through last: UInt64, refused: Bool = false) {
         guard first <= last else { return }
         for number in first...last {
-            let base = sent + settledRun
-            guard number > base, number - base <= UInt64(outstanding.count) else { continue }
-            let index = Int(number - base - 1)
+            let settledUpTo = confirmedUpTo + settledRun
+            guard number > settledUpTo, number - settledUpTo <= UInt64(outstanding.count) else { continue }
+            let index = Int(number - settledUpTo - 1)
             guard outstanding[index].waitingFor > 0 else { continue }
             outstanding[index].waitingFor -= 1
             if refused { outstanding[index].isRefused = true }
@@ -74,32 +74,32 @@ struct Confirms {
     mutating func flush(
         ack: (_ number: UInt64, _ multiple: Bool) -> Void, nack: (_ number: UInt64) -> Void
     ) -> Int {
-        var confirmed = 0
+        var ackedCount = 0
         if settledRun > 0 {
-            confirmed += Int(settledRun)
-            sent += settledRun
-            ack(sent, settledRun > 1)
+            ackedCount += Int(settledRun)
+            confirmedUpTo += settledRun
+            ack(confirmedUpTo, settledRun > 1)
             settledRun = 0
         }
-        for number in settledBeyond where number > sent {
-            let index = Int(number - sent - 1)
+        for number in settledBeyond where number > confirmedUpTo {
+            let index = Int(number - confirmedUpTo - 1)
             guard index < outstanding.count, !outstanding[index].isSent else { continue }
             outstanding[index].isSent = true
             if outstanding[index].isRefused {
                 nack(number)
             } else {
                 ack(number, false)
-                confirmed += 1
+                ackedCount += 1
             }
         }
         settledBeyond.removeAll(keepingCapacity: true)
         while let first = outstanding.first, first.isSent {
             outstanding.removeFirst()
-            sent += 1
+            confirmedUpTo += 1
         }
         // There is no need to call `advance`: every settled publish has been confirmed, so the first remaining one is
         // unsettled.
-        return confirmed
+        return ackedCount
     }
 
     /// The waiting publishes, oldest first.

@@ -44,8 +44,8 @@ final class Firehose {
         describe: (inout FieldTable) -> Void
     ) {
         // Skip relays, because the node that the client is connected to traces those messages.
-        guard host.isTracing, channel?.connection.isRelay != true, host.exchanges[Self.exchange]?.bindingCount ?? 0 > 0
-        else { return }
+        guard host.isTracing, channel?.connection.isRelay != true else { return }
+        guard let traceExchange = host.exchanges[Self.exchange], traceExchange.bindingCount > 0 else { return }
         var headers: FieldTable = ["vhost": .string(host.name), "node": .string(node.configuration.name)]
         if let channel {
             headers["connection"] = .string(channel.connection.name)
@@ -72,6 +72,7 @@ final class Firehose {
 
     private func publish(_ event: Event) {
         let routingKey = event.routingKey.utf8.prefix(Int(UInt8.max))
+        // The exchange and the routing key as two short strings, each with its length byte.
         let key = [UInt8(Self.exchange.utf8.count)] + Self.exchange.utf8 + [UInt8(routingKey.count)] + routingKey
         guard let header = header(of: event), let route = node.route(key, in: event.host) else { return }
         let queues = header.withUnsafeBytes { route.queues(for: $0) }

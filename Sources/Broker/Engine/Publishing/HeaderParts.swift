@@ -19,9 +19,13 @@ struct HeaderParts {
     /// Splits a content header. The result points into `payload`, and must not outlive it.
     init(_ payload: UnsafeRawBufferPointer) throws(WireError) {
         var reader = WireReader(payload)
+        /// The bytes that have been read since the reader had `remaining` bytes left.
         func part(from remaining: Int, _ reader: borrowing WireReader) -> UnsafeRawBufferPointer {
-            UnsafeRawBufferPointer(rebasing: payload[payload.count - remaining..<payload.count - reader.remaining])
+            let startOffset = payload.count - remaining
+            let endOffset = payload.count - reader.remaining
+            return UnsafeRawBufferPointer(rebasing: payload[startOffset..<endOffset])
         }
+        // The class and the weight take 2 bytes each, and the body size takes 8.
         start = try reader.readBytes(12)
         flags = PropertyFlags(rawValue: try reader.readUInt16())
         var remaining = reader.remaining

@@ -26,12 +26,13 @@ struct Publishers {
     /// The registered channels. The low 32 bits of a number are its index in this array, and the high bits count how
     /// often that index has been used.
     private var places: [(number: UInt64, channel: Channel?)] = []
-    private var free: [Int] = []
+    private var freePlaces: [Int] = []
 
     mutating func add(_ channel: Channel) -> UInt64 {
-        let place = free.popLast() ?? places.count
+        let place = freePlaces.popLast() ?? places.count
         if place == places.count { places.append((UInt64(place), nil)) }
-        places[place] = (places[place].number + 1 << 32, channel)
+        // Increment the use count in the high 32 bits.
+        places[place] = (places[place].number + (1 << 32), channel)
         return places[place].number
     }
 
@@ -39,7 +40,7 @@ struct Publishers {
         guard self[number] != nil else { return }
         places[Self.place(of: number)].channel = nil
         // A place whose count would overflow is never reused.
-        if number >> 32 < UInt32.max { free.append(Self.place(of: number)) }
+        if number >> 32 < UInt32.max { freePlaces.append(Self.place(of: number)) }
     }
 
     /// Nil if the channel has been removed.

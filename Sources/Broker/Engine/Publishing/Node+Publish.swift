@@ -51,15 +51,15 @@ extension Node {
     /// and is never confirmed.
     private func send(_ record: RecordPosition, of publish: Publish, from publisher: PublishOrigin) -> PublishOutcome {
         let receivers = publish.queues.receivers
-        var local = publish
-        local.queues.removeAll { !$0.isLocal }
+        var localPublish = publish
+        localPublish.queues.removeAll { !$0.isLocal }
         var outcome = PublishOutcome.settled
-        if !local.queues.isEmpty {
+        if !localPublish.queues.isEmpty {
             store.memory.retain(record)
-            outcome = enqueue(local, from: publisher)
+            outcome = enqueue(localPublish, from: publisher)
         }
         let channel = publisher.channel
-        let number = channel?.registerConfirm(of: local, outcome, receivers: receivers.count)
+        let confirmNumber = channel?.registerConfirm(of: localPublish, outcome, receivers: receivers.count)
         for receiver in receivers {
             switch receiver {
             case .home(let relayed, let queues):
@@ -67,10 +67,11 @@ extension Node {
                     relayed.notify(record, publish.message, to: queues)
                 } else {
                     relayed.publish(
-                        record, publish.message, to: queues, from: channel, number: number, kind: publish.route.kind)
+                        record, publish.message, to: queues, from: channel, number: confirmNumber,
+                        kind: publish.route.kind)
                 }
             case .quorum(let quorum):
-                quorum.publish(record, publish.message, from: channel, number: number, kind: publish.route.kind)
+                quorum.publish(record, publish.message, from: channel, number: confirmNumber, kind: publish.route.kind)
             }
         }
         store.release(record)
@@ -82,24 +83,24 @@ extension Node {
         var targets: [(outbox: TransactionOutbox, ids: [UInt64])] = []
         // The index in `targets` of each home node's outbox. Quorum queues are not listed, because each has its own
         // outbox.
-        var places: [UInt32: Int] = [:]
-        var local = publish
-        local.queues.removeAll { !$0.isLocal }
+        var targetIndexByHome: [UInt32: Int] = [:]
+        var localPublish = publish
+        localPublish.queues.removeAll { !$0.isLocal }
         for queue in publish.queues {
             switch queue.contents {
             case .classic: break
             case .quorum: targets.append((rollForward.outbox(for: .queue(queue.id), in: self), []))
             case .relayed(let relayed):
-                let place = places[relayed.home] ?? targets.count
-                if place == targets.count {
+                let index = targetIndexByHome[relayed.home] ?? targets.count
+                if index == targets.count {
                     targets.append((rollForward.outbox(for: .home(relayed.home), in: self), []))
                 }
-                places[relayed.home] = place
-                targets[place].ids.append(queue.id)
+                targetIndexByHome[relayed.home] = index
+                targets[index].ids.append(queue.id)
             }
         }
-        local.queues += targets.map { $0.outbox.messages.queue }
-        let outcome = enqueue(local, from: publisher)
+        localPublish.queues += targets.map { $0.outbox.messages.queue }
+        let outcome = enqueue(localPublish, from: publisher)
         for (outbox, ids) in targets {
             let message = OutboxMessage(
                 sequence: outbox.messages.lastSequence, lifetime: publish.message.lifetime,
@@ -134,7 +135,8 @@ extension Node {
             }
             return .refused
         }
-        return put(record, message, into: publish.queues) ? .mustBeDurable : .settled
+        let mustBeDurable = put(record, message, into: publish.queues)
+        return mustBeDurable ? .mustBeDurable : .settled
     }
 
     private func isRefused(_ publish: Publish, from publisher: PublishOrigin) -> Bool {
@@ -153,14 +155,14 @@ extension Node {
     /// Enqueues a message that some queues refuse. The other queues take it first, and then the refusing queues may
     /// dead-letter it.
     private func enqueueWhereRoom(_ record: RecordPosition, of publish: Publish) {
-        let accepting = publish.queues.filter { !$0.refuses(publish.message) }
+        let acceptingQueues = publish.queues.filter { !$0.refuses(publish.message) }
         let deadLetteringQueues = publish.queues.filter { $0.limits.deadLettersRefused && $0.refuses(publish.message) }
-        publish.route.exchange.counters.publishOut &-= UInt64(publish.queues.count - accepting.count)
+        publish.route.exchange.counters.publishOut &-= UInt64(publish.queues.count - acceptingQueues.count)
         // As in RabbitMQ, a queue counts the publishes that it refuses too.
         for queue in publish.queues where queue.refuses(publish.message) { queue.counters.publish &+= 1 }
-        if !accepting.isEmpty {
+        if !acceptingQueues.isEmpty {
             store.memory.retain(record)
-            put(record, publish.message, into: accepting)
+            put(record, publish.message, into: acceptingQueues)
         }
         for queue in deadLetteringQueues { deadLetterRefused(record, by: queue) }
         store.release(record)
@@ -170,6 +172,7 @@ extension Node {
     /// disk.
     @inline(__always) @discardableResult
     private func put(_ record: RecordPosition, _ message: PublishedMessage, into queues: [Queue]) -> Bool {
+        // Each queue needs a reference to the record, and the message brings one with it.
         if queues.count > 1 { store.memory.retain(record, by: UInt32(queues.count - 1)) }
         let size = UInt32(clamping: message.bodyBytes)
         let expiry = message.lifetime.map { now.advanced(milliseconds: $0).nanoseconds } ?? QueueEntry.never

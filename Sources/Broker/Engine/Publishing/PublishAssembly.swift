@@ -22,7 +22,7 @@ struct PublishAssembly {
     private var record: RecordPosition?
     private var shape: MessageRecord.Shape?
     /// The body's id in the journal, if its chunks are written as they come; otherwise 0.
-    private var body: UInt64 = 0
+    private var bodyID: UInt64 = 0
 
     init(route: CachedRoute?, key: [UInt8], isMandatory: Bool) {
         self.route = route
@@ -33,7 +33,7 @@ struct PublishAssembly {
     private var isChunked: Bool { bodyBytes > Limits.chunkBytes }
     var isWhole: Bool { header != nil && received == bodyBytes }
     /// Whether each chunk of the body is written to the journal as soon as it has arrived.
-    var isWrittenAsItComes: Bool { body != 0 }
+    var isWrittenAsItComes: Bool { bodyID != 0 }
 
     /// Takes the content header of a publisher's message, and does what its properties ask for; see `Addressing`.
     mutating func begin(
@@ -74,11 +74,11 @@ struct PublishAssembly {
         // The size has already been checked against `Limits.messageBytes`.
         bodyBytes = Int(clamping: scan.bodySize)
         isPersistent = scan.deliveryMode == 2
-        let fresh = node.store.memory.allocate(
+        let newRecord = node.store.memory.allocate(
             MessageRecord.byteCount(key: key.count, header: payload.count, body: bodyBytes, isChunked: isChunked))
-        write(fresh, in: node)
-        record = fresh
-        let bytes = node.store.memory.bytes(of: fresh)
+        write(newRecord, in: node)
+        record = newRecord
+        let bytes = node.store.memory.bytes(of: newRecord)
         let shape = MessageRecord.shape(of: bytes)
         self.shape = shape
         guard isChunked else { return }
@@ -87,10 +87,10 @@ struct PublishAssembly {
         if isPersistent, node.store.journal.keepsBytes, let route,
             route.queues(for: payload).contains(where: { Self.isJournaled(for: $0, isTransactional: isTransactional) })
         {
-            body = node.store.bodies.register(fresh)
+            bodyID = node.store.bodies.register(newRecord)
         }
         // A body without an id gets one when it is journaled.
-        MessageRecord.setBodyID(body, of: bytes, shape)
+        MessageRecord.setBodyID(bodyID, of: bytes, shape)
         for index in 0..<shape.chunkCount { MessageRecord.setChunk(index, to: MessageRecord.Chunk(), of: bytes, shape) }
     }
 
@@ -121,20 +121,21 @@ struct PublishAssembly {
             received += payload.count
             return true
         }
-        var taken = 0
-        while taken < payload.count {
+        var copiedBytes = 0
+        while copiedBytes < payload.count {
             let index = received / Limits.chunkBytes
             let offset = received % Limits.chunkBytes
             let size = MessageRecord.chunkBytes(index, of: bodyBytes)
             var chunk = MessageRecord.chunk(index, of: node.store.memory.bytes(of: record), shape)
             let memory = chunk.memory ?? node.store.memory.allocate(size)
             chunk.memory = memory
-            let count = min(payload.count - taken, size - offset)
-            (node.store.memory.bytes(of: memory) + offset).copyMemory(from: start + taken, byteCount: count)
-            taken += count
+            let count = min(payload.count - copiedBytes, size - offset)
+            (node.store.memory.bytes(of: memory) + offset).copyMemory(from: start + copiedBytes, byteCount: count)
+            copiedBytes += count
             received += count
-            if offset + count == size, body != 0 {
-                chunk.location = node.store.bodies.journalChunk(memory, index, byteCount: size, of: body)
+            let isChunkComplete = offset + count == size
+            if isChunkComplete, isWrittenAsItComes {
+                chunk.location = node.store.bodies.journalChunk(memory, index, byteCount: size, of: bodyID)
             }
             MessageRecord.setChunk(index, to: chunk, of: node.store.memory.bytes(of: record), shape)
         }

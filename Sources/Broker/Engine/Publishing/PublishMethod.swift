@@ -12,6 +12,8 @@ struct PublishMethod {
 
     /// Bytes of class id, method id and the reserved ticket before the key.
     private static let prefixBytes = 6
+    /// The length bytes of the exchange and of the routing key.
+    private static let lengthBytes = 2
 
     @inline(__always)
     init(_ payload: UnsafeRawBufferPointer) throws(ProtocolException) {
@@ -26,7 +28,7 @@ struct PublishMethod {
             guard reader.remaining == 0 else { throw WireError.malformed }
             key = UnsafeRawBufferPointer(
                 start: payload.baseAddress.map { $0 + Self.prefixBytes },
-                count: exchange.count + routingKey.count + 2)
+                count: exchange.count + routingKey.count + Self.lengthBytes)
         } catch {
             throw ProtocolException(.frameError, "basic.publish with arguments that cannot be read")
         }
@@ -47,7 +49,7 @@ struct PublishMethod {
 
     /// The keys of `BCC` in a stored key.
     var blindCopies: [[UInt8]] {
-        var reader = WireReader(key.dropFirst(exchange.count + routingKey.count + 2))
+        var reader = WireReader(key.dropFirst(exchange.count + routingKey.count + Self.lengthBytes))
         var copies: [[UInt8]] = []
         while let copy = try? reader.readShortBytes() { copies.append(Array(copy)) }
         return copies

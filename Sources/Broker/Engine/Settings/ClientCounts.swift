@@ -65,9 +65,8 @@ struct ClientCounts {
     mutating func removeChanged() -> [(key: Key, count: Int)] {
         guard !changed.isEmpty else { return [] }
         defer { changed = [] }
-        return changed.sorted { ($0.kind.rawValue, $0.name.exact) < ($1.kind.rawValue, $1.name.exact) }.map {
-            ($0, own[$0] ?? 0)
-        }
+        let sortedKeys = changed.sorted { ($0.kind.rawValue, $0.name.exact) < ($1.kind.rawValue, $1.name.exact) }
+        return sortedKeys.map { key in (key, own[key] ?? 0) }
     }
 }
 
@@ -78,7 +77,8 @@ extension Node {
 
     /// The limit of a count if the count has reached it; otherwise nil.
     func reachedLimit(_ key: ClientCounts.Key) -> Int? {
-        limit(of: key).flatMap { clientCounts.total(key) >= $0 ? $0 : nil }
+        guard let limit = limit(of: key), clientCounts.total(key) >= limit else { return nil }
+        return limit
     }
 
     fileprivate func limit(of key: ClientCounts.Key) -> Int? {

@@ -54,10 +54,11 @@ extension Connection {
     /// Updates this connection's share of `ClientCounts`, after it or one of its channels has opened or closed.
     func recount(isOpen: Bool = true) {
         guard !isRelay else { return }
-        let now = isOpen ? (connections: 1, channels: channels.count) : (connections: 0, channels: 0)
-        node.count(now.connections - counted.connections, for: ClientCounts.Key(.vhostConnections, virtualHost.name))
-        node.count(now.connections - counted.connections, for: ClientCounts.Key(.userConnections, user))
-        node.count(now.channels - counted.channels, for: ClientCounts.Key(.userChannels, user))
-        counted = now
+        let current = isOpen ? (connections: 1, channels: channels.count) : (connections: 0, channels: 0)
+        node.count(
+            current.connections - counted.connections, for: ClientCounts.Key(.vhostConnections, virtualHost.name))
+        node.count(current.connections - counted.connections, for: ClientCounts.Key(.userConnections, user))
+        node.count(current.channels - counted.channels, for: ClientCounts.Key(.userChannels, user))
+        counted = current
     }
 }

@@ -66,12 +66,14 @@ extension Node {
     /// Clears the settings that a snapshot does not have. Guest and its permissions stay, unless the snapshot clears
     /// them, because snapshots written before permissions were introduced do not list them.
     func clearSettings(missingIn snapshot: MetadataSnapshot) {
-        var kept = NameTable<SettingTable>()
+        var snapshotSettings = NameTable<SettingTable>()
         for case (_, .setSetting(let setting)) in snapshot.changes {
-            kept[setting.id.vhost, default: SettingTable()].set(setting)
+            snapshotSettings[setting.id.vhost, default: SettingTable()].set(setting)
         }
-        for id in (topology.settings.all + topology.sortedVirtualHosts.flatMap(\.settings.all)).map(\.id)
-        where kept[id.vhost]?[id.kind, id.name, detail: id.detail ?? ""] == nil {
+        let currentSettings = topology.settings.all + topology.sortedVirtualHosts.flatMap(\.settings.all)
+        for id in currentSettings.map(\.id) {
+            let isInSnapshot = snapshotSettings[id.vhost]?[id.kind, id.name, detail: id.detail ?? ""] != nil
+            if isInSnapshot { continue }
             if id.name == Users.guest, id.kind == .user || id.kind == .permission { continue }
             _ = apply(.clearSetting(id), index: snapshot.index)
         }

@@ -40,7 +40,7 @@ final class Rights {
     private let read: Rule
     /// The last exchange that `write` allowed, so that a publisher with many different routing keys does not need a
     /// match for each.
-    private var writable: Destination?
+    private var lastWritableExchange: Destination?
     /// How many more pattern-matching steps the current check may spend.
     private var budget = Pattern.Budget()
     /// The topic permissions that were needed so far, by exchange.
@@ -67,11 +67,12 @@ final class Rights {
         case .declareQueue(let name, _, _) where name.hasPrefix(DirectReplyTo.name): break
         case .declareExchange(let name, _, let flags, _):
             try check(
-                declaring: .exchange(name), flags.arguments, known: host.exchanges[name]?.settings.arguments,
+                declaring: .exchange(name), flags.arguments, currentArguments: host.exchanges[name]?.settings.arguments,
                 target: ExchangeArguments.alternate)
         case .declareQueue(let name, let settings, _):
             try check(
-                declaring: .queue(name), settings.arguments, known: host.queuesByName[name]?.settings.arguments,
+                declaring: .queue(name), settings.arguments,
+                currentArguments: host.queuesByName[name]?.settings.arguments,
                 target: DeadLetterTarget.exchangeArgument)
         case .deleteExchange(let name, _): try check(configure, .exchange(name))
         case .deleteQueue(let name, _, _): try check(configure, .queue(name))
@@ -86,8 +87,8 @@ final class Rights {
     /// Throws unless the user may publish with a routing key to an exchange, which need not exist.
     func checkPublish(to exchange: String, key: String) throws(ProtocolException) {
         budget = Pattern.Budget()
-        if writable != .exchange(exchange) { try check(write, .exchange(exchange)) }
-        writable = .exchange(exchange)
+        if lastWritableExchange != .exchange(exchange) { try check(write, .exchange(exchange)) }
+        lastWritableExchange = .exchange(exchange)
         try check(key: key, on: exchange, isPublish: true)
     }
 
@@ -102,10 +103,12 @@ final class Rights {
     /// requires read permission on the object and write permission on that exchange, unless the object already exists
     /// with that target.
     private func check(
-        declaring object: Destination, _ arguments: FieldTable, known: FieldTable?, target: String
+        declaring object: Destination, _ arguments: FieldTable, currentArguments: FieldTable?, target: String
     ) throws(ProtocolException) {
         try check(configure, object)
-        guard case .bytes(let exchange)? = arguments[target], known?[target] != arguments[target] else { return }
+        guard case .bytes(let exchange)? = arguments[target], currentArguments?[target] != arguments[target] else {
+            return
+        }
         try check(read, object)
         try check(write, .exchange(String(decoding: exchange, as: UTF8.self)))
     }

@@ -45,9 +45,11 @@ extension Setting {
         case .topicPermission(let permission):
             try Self.check([permission.expanded(\.write), permission.expanded(\.read)], resource)
         case .operatorPolicy(var policy):
-            let unknown = policy.definition.sorted { $0.key < $1.key }.filter { !Self.operatorKeys.contains($0.key) }
-            if !unknown.isEmpty {
-                let pairs = unknown.map { "{\(JSONValue.string($0.key).erlangTerm),\($0.value.erlangTerm)}" }
+            let unknownSettings = policy.definition.sorted { $0.key < $1.key }.filter {
+                !Self.operatorKeys.contains($0.key)
+            }
+            if !unknownSettings.isEmpty {
+                let pairs = unknownSettings.map { "{\(JSONValue.string($0.key).erlangTerm),\($0.value.erlangTerm)}" }
                 throw .invalid(resource, "[\(pairs.joined(separator: ","))] are not recognised policy settings")
             }
             // Called only to throw if the policy is invalid.
@@ -71,8 +73,10 @@ extension Setting {
             throw .refused(resource, reason: "both_password_and_password_hash_are_provided")
         }
         // An empty password means that the user has no password, and must not allow a login.
-        let fresh = user.password.flatMap { $0.isEmpty ? nil : PasswordHash(password: $0, algorithm: algorithm) }
-        guard let hash = fresh ?? PasswordHash(base64: user.passwordHash, algorithm: algorithmName) else {
+        let hashOfPassword = user.password.flatMap {
+            $0.isEmpty ? nil : PasswordHash(password: $0, algorithm: algorithm)
+        }
+        guard let hash = hashOfPassword ?? PasswordHash(base64: user.passwordHash, algorithm: algorithmName) else {
             throw .refused(resource, reason: "password_hash is not base64")
         }
         return UserInfo(name: user.name, passwordHash: hash.base64, hashingAlgorithm: algorithmName, tags: user.tags)

@@ -15,9 +15,8 @@ struct SettingTable: Sendable {
     /// The settings of a kind, sorted by name and detail. If `name` is given, only those with that name.
     func list(_ kind: Setting.Kind, name: String? = nil) -> [Setting] {
         guard let table = kinds[kind] else { return [] }
-        return (name.map { [$0] } ?? table.sortedNames).flatMap { name in
-            table[name]?.sortedValues ?? []
-        }
+        let names = name.map { [$0] } ?? table.sortedNames
+        return names.flatMap { table[$0]?.sortedValues ?? [] }
     }
 
     /// All settings; users come before their limits.
@@ -30,6 +29,7 @@ struct SettingTable: Sendable {
         kinds[id.kind, default: NameTable()][id.name] = details
     }
 
+    /// Removes a setting. If the id has no detail, removes all settings of that kind and name.
     mutating func clear(_ id: Setting.ID) {
         guard var details = kinds[id.kind]?.removeValue(forKey: id.name), let detail = id.detail else { return }
         details[detail] = nil

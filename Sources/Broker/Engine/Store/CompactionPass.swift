@@ -18,7 +18,7 @@ final class CompactionPass {
     /// `MessageStore.keptBytes` when the pass began.
     let keptBytes: Int
     /// Unacknowledged deliveries whose messages are in the current segment.
-    private var held: [MessageName: (channel: ChannelReference, tag: UInt64)] = [:]
+    private var unackedDeliveries: [MessageName: (channel: ChannelReference, tag: UInt64)] = [:]
     private var step = Step.begin
     /// Whether the pass is waiting for another operation, which calls `resume` when it is done.
     private var isParked = false
@@ -65,7 +65,7 @@ final class CompactionPass {
     }
 
     private func begin(in node: Node) {
-        while let size = segments.first, node.store.segmentUse.count(in: size.segment) == 0 { next() }
+        while let size = segments.first, node.store.segmentUse.count(in: size.segment) == 0 { moveToNextSegment() }
         guard let size = segments.first, isWhole || !node.store.space.isRoomEnough(before: size.segment),
             node.store.failure == nil
         else { return end(in: node) }
@@ -77,6 +77,7 @@ final class CompactionPass {
             return
         }
         step = .collectUnacked
+        // Later attempts reuse the contents that the first attempt has read.
         guard attempt == 0 else { return }
         isParked = true
         let contents = SegmentContents(segment: size.segment)
@@ -90,19 +91,19 @@ final class CompactionPass {
         node.store.space.ended(self, hasLeftSome: hasLeftSome, copiedBytes: segments.isEmpty ? copiedBytes : nil)
     }
 
-    private func next() {
+    private func moveToNextSegment() {
         segments = segments.dropFirst()
         attempt = 0
         contents = nil
         step = .begin
     }
 
-    /// Fills `held` for the current segment. This is needed because channels cannot look up a delivery by its
-    /// `MessageName`.
+    /// Fills `unackedDeliveries` for the current segment. This is needed because channels cannot look up a delivery
+    /// by its `MessageName`.
     private func collectUnacked(in node: Node) {
         isParked = true
         nextRecord = 0
-        held = [:]
+        unackedDeliveries = [:]
         let segment = segments.first?.segment ?? 0
         step = .write
         node.visitUnacked(
@@ -114,7 +115,7 @@ final class CompactionPass {
                     node.store.unkeep(entry)
                     return entry.uncounted
                 }
-                held[MessageName(queue: queue.id, sequence: entry.sequence)] = (channel, tag)
+                unackedDeliveries[MessageName(queue: queue.id, sequence: entry.sequence)] = (channel, tag)
                 return nil
             },
             finished: { [self] in resume(in: $0) })
@@ -130,16 +131,16 @@ final class CompactionPass {
         }
         let start = node.store.journal.appended
         var recordBudget = node.slice(Limits.rewrittenPerSlice)
-        var bytes = Limits.rewrittenBytesPerSlice
-        while nextRecord < contents.recordCount, recordBudget > 0, bytes > 0 {
+        var byteBudget = Limits.rewrittenBytesPerSlice
+        while nextRecord < contents.recordCount, recordBudget > 0, byteBudget > 0 {
             let written = contents.withRecord(nextRecord) { write($0, in: node) }
-            bytes -= written.bytes
+            byteBudget -= written.bytes
             recordBudget -= max(1, written.names)
             nextRecord += 1
         }
         copiedBytes += Int(node.store.journal.appended.rawValue - start.rawValue)
         guard nextRecord == contents.recordCount else { return }
-        guard node.store.segmentUse.count(in: size.segment) > 0 else { return next() }
+        guard node.store.segmentUse.count(in: size.segment) > 0 else { return moveToNextSegment() }
         if let failure = contents.failure, !isWhole {
             // A message that is still needed cannot be read.
             node.store.fail(failure)
@@ -149,7 +150,7 @@ final class CompactionPass {
         step = .begin
         if attempt == Limits.rewritingAttempts {
             hasLeftSome = true
-            next()
+            moveToNextSegment()
         }
     }
 
@@ -157,19 +158,19 @@ final class CompactionPass {
     private func write(_ record: JournalRecord, in node: Node) -> (bytes: Int, names: Int) {
         if record.kind == RecordKind.chunk.rawValue { return (node.store.bodies.rewriteChunk(record), 1) }
         guard let publish = PublishRecord(record) else { return (0, 0) }
-        var names: [(name: MessageName, holder: Holder, wallExpiry: UInt64)] = []
+        var neededNames: [(name: MessageName, holder: Holder, wallExpiry: UInt64)] = []
         for index in 0..<publish.nameCount {
             let name = publish.name(index)
             if let holder = holder(of: name, record.location, in: node), hasBody(of: publish, name, holder, in: node) {
-                names.append((name, holder, publish.expiry(index)))
+                neededNames.append((name, holder, publish.expiry(index)))
             }
         }
-        guard !names.isEmpty else { return (0, publish.nameCount) }
+        guard !neededNames.isEmpty else { return (0, publish.nameCount) }
         let location = node.store.journal(
             copyOf: publish, as: record.kind == RecordKind.transient.rawValue ? .transient : .publish,
-            for: names.map { ($0.name, $0.wallExpiry) })
+            for: neededNames.map { ($0.name, $0.wallExpiry) })
         let bodyBytes = publish.shape.bodyBytes
-        for (name, holder, _) in names {
+        for (name, holder, _) in neededNames {
             node.store.keep(bodyBytes: bodyBytes, in: location.segment)
             node.store.unkeep(bodyBytes: bodyBytes, in: record.location.segment)
             switch holder {
@@ -201,10 +202,10 @@ final class CompactionPass {
 
     private func holder(of name: MessageName, _ location: JournalLocation, in node: Node) -> Holder? {
         guard let queue = node.queue(id: name.queue) else { return nil }
-        if let held = held[name], let channel = node.channel(held.channel),
-            channel.unacked.holds(held.tag, name, in: location.segment)
+        if let delivery = unackedDeliveries[name], let channel = node.channel(delivery.channel),
+            channel.unacked.holds(delivery.tag, name, in: location.segment)
         {
-            return .channel(channel, tag: held.tag)
+            return .channel(channel, tag: delivery.tag)
         }
         guard let stored = queue.stored, stored.entry(name.sequence)?.isJournaled(in: location.segment) == true else {
             return nil

@@ -10,7 +10,7 @@ final class Defragmentation {
     /// Whether the present pass has relocated a message.
     private var hasRelocated = false
     /// Wasted bytes that the last pass could not free.
-    private var immovable = 0
+    private var immovableBytes = 0
 
     init(_ store: MessageStore) { self.store = store }
 
@@ -18,11 +18,12 @@ final class Defragmentation {
     /// messages use and the configured allowance.
     func beginIfWorthIt() {
         guard !isRunning else { return }
-        let live = store.memory.liveBytes
-        let wastedBytes = store.memory.occupiedBytes - live
-        immovable = min(immovable, wastedBytes)
-        let allowed = store.node.configuration.maxIdleBytes ?? store.node.configuration.memoryLimit / Limits.idlePart
-        guard wastedBytes - immovable > max(live, allowed) else { return }
+        let liveBytes = store.memory.liveBytes
+        let wastedBytes = store.memory.occupiedBytes - liveBytes
+        immovableBytes = min(immovableBytes, wastedBytes)
+        let allowedBytes =
+            store.node.configuration.maxIdleBytes ?? store.node.configuration.memoryLimit / Limits.idlePart
+        guard wastedBytes - immovableBytes > max(liveBytes, allowedBytes) else { return }
         isRunning = true
         hasRelocated = false
         let replyQueues: [Queue?] = store.node.waitingReplies.queues
@@ -33,48 +34,53 @@ final class Defragmentation {
                 var budget = node.slice(Limits.sliceEntries)
                 while let next = queues.first, budget > 0 {
                     budget -= 1
-                    if let queue = next, !queue.isDeleted,
-                        queue.stored?.relocate(from: &place, budget: &budget) == false
-                    {
-                        return false
+                    if let queue = next, !queue.isDeleted, let stored = queue.stored {
+                        let isQueueDone = stored.relocate(from: &place, budget: &budget)
+                        guard isQueueDone else { return false }
                     }
                     place = DefragmentationPlace()
                     queues.removeFirst()
                 }
                 guard queues.isEmpty else { return false }
-                node.visitUnacked({ [self] _, entry, _, _, _ in relocated(entry) }) { [self] _ in
-                    isRunning = false
-                    // If nothing was relocated, defragmentation cannot free this memory: later checks ignore it.
-                    let stillWasted = store.memory.occupiedBytes - store.memory.liveBytes
-                    immovable = hasRelocated ? 0 : stillWasted
-                }
+                relocateUnackedAndFinish(in: node)
                 return true
+            })
+    }
+
+    private func relocateUnackedAndFinish(in node: Node) {
+        node.visitUnacked(
+            { [self] _, entry, _, _, _ in relocated(entry) },
+            finished: { [self] _ in
+                isRunning = false
+                // If nothing was relocated, defragmentation cannot free this memory, so later checks ignore it.
+                let stillWastedBytes = store.memory.occupiedBytes - store.memory.liveBytes
+                immovableBytes = hasRelocated ? 0 : stillWastedBytes
             })
     }
 
     /// Relocates an entry's message and returns the changed entry; nil if the entry stays as it is.
     func relocated(_ entry: QueueEntry) -> QueueEntry? {
         guard !entry.isCold else { return nil }
-        let old = store.memory.bytes(of: entry.record)
+        let oldBytes = store.memory.bytes(of: entry.record)
         let isShared = store.memory.references(to: entry.record) > 1
-        guard MessageRecord.isChunked(old) else {
+        guard MessageRecord.isChunked(oldBytes) else {
             guard store.memory.isLone(entry.record) else { return nil }
             return isShared ? unshared(entry) : entry.warmed(at: relocate(entry.record))
         }
         // The chunks of a large body belong to one record, so a record that several queues share stays where it is.
         guard !isShared else { return nil }
-        let shape = MessageRecord.shape(of: old)
+        let shape = MessageRecord.shape(of: oldBytes)
         for index in 0..<shape.chunkCount {
-            var chunk = MessageRecord.chunk(index, of: old, shape)
+            var chunk = MessageRecord.chunk(index, of: oldBytes, shape)
             guard let memory = chunk.memory, store.memory.isLone(memory), store.memory.references(to: memory) == 1
             else {
                 continue
             }
             chunk.memory = relocate(memory)
-            MessageRecord.setChunk(index, to: chunk, of: old, shape)
+            MessageRecord.setChunk(index, to: chunk, of: oldBytes, shape)
         }
         guard store.memory.isLone(entry.record) else { return nil }
-        let id = MessageRecord.bodyID(of: old, shape)
+        let id = MessageRecord.bodyID(of: oldBytes, shape)
         let record = relocate(entry.record)
         if id != 0 { store.bodies[id] = record }
         return entry.warmed(at: record)
@@ -84,13 +90,12 @@ final class Defragmentation {
     /// cannot be copied yet.
     func unshared(_ entry: QueueEntry) -> QueueEntry? {
         guard store.memory.references(to: entry.record) > 1 else { return entry }
-        let old = store.memory.bytes(of: entry.record)
+        let oldBytes = store.memory.bytes(of: entry.record)
         // Do not copy the record while its publisher waits for the disk. The publish is confirmed early if all queues
         // release the record first, and a copy would make the reference count too low.
-        guard MessageRecord.publish(of: old).publisher == 0 || MessageRecord.location(of: old) < store.journal.readable
-        else {
-            return nil
-        }
+        let hasPublisher = MessageRecord.publish(of: oldBytes).publisher != 0
+        let isOnDisk = MessageRecord.location(of: oldBytes) < store.journal.readable
+        if hasPublisher, !isOnDisk { return nil }
         let record = relocate(entry.record)
         MessageRecord.setPublish(0, by: 0, of: store.memory.bytes(of: record))
         return entry.warmed(at: record)
@@ -111,15 +116,15 @@ struct DefragmentationPlace {
 extension ClassicQueue {
     /// Relocates the messages after `place`, as far as the budget allows; returns whether all have been visited.
     func relocate(from place: inout DefragmentationPlace, budget: inout Int) -> Bool {
-        var seen: [UInt64] = []
+        var visitedSequences: [UInt64] = []
         sorted.visit(after: place.sorted) { entry in
             guard budget > 0 else { return false }
             budget -= 1
             place.sorted = entry.sequence
-            seen.append(entry.sequence)
+            visitedSequences.append(entry.sequence)
             return true
         }
-        for sequence in seen { _ = sorted.update(sequence, node.store.defragmentation.relocated) }
+        for sequence in visitedSequences { _ = sorted.update(sequence, node.store.defragmentation.relocated) }
         var index = ready.firstPlace(from: place.ready + 1) { $0.sequence }
         while index < ready.count, budget > 0 {
             budget -= 1

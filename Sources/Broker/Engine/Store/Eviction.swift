@@ -10,7 +10,7 @@ final class Eviction {
     /// Whether a pass over the unacknowledged deliveries is under way.
     private var isEvictingUnacked = false
     /// The period in which the last such pass was due. A period lasts `Limits.evictionWindows` memory checks.
-    private var lastPass: UInt64 = 0
+    private var lastPeriod: UInt64 = 0
 
     init(_ store: MessageStore) { self.store = store }
 
@@ -24,7 +24,8 @@ final class Eviction {
         let warmBytesPerQueue = min(Limits.keptWarmBytes, node.configuration.warmBytesInForce / 2 / queues.count)
         for _ in 0..<min(Limits.evictingQueuesPerTick, queues.count) {
             nextQueue = nextQueue < queues.count ? nextQueue : 0
-            if queues[nextQueue]?.stored?.evict(keeping: warmBytesPerQueue, budget: &budget) == true { return true }
+            let queueHasMore = queues[nextQueue]?.stored?.evict(keeping: warmBytesPerQueue, budget: &budget) ?? false
+            if queueHasMore { return true }
             nextQueue += 1
         }
         return hasMore
@@ -35,15 +36,20 @@ final class Eviction {
     func evictUnacked(inMemoryCheck number: UInt64) {
         // Compare periods instead of testing for an exact multiple, because the caller skips a check while it counts
         // very many queues.
-        guard number / Limits.evictionWindows > lastPass else { return }
-        lastPass = number / Limits.evictionWindows
+        let period = number / Limits.evictionWindows
+        guard period > lastPeriod else { return }
+        lastPeriod = period
         // Skip the pass during a commit, which may be reading some of these messages back from disk.
         guard store.isEvicting, !isEvictingUnacked, store.openCommits == 0 else { return }
         isEvictingUnacked = true
-        store.node.visitUnacked({ [self] _, entry, _, _, _ in
-            guard entry.isJournaled, !entry.isCold, let evicted = evicted(entry), evicted.isCold else { return nil }
-            return evicted
-        }) { [self] _ in isEvictingUnacked = false }
+        store.node.visitUnacked(
+            { [self] _, entry, _, _, _ in
+                guard entry.isJournaled, !entry.isCold, let newEntry = evicted(entry), newEntry.isCold else {
+                    return nil
+                }
+                return newEntry
+            },
+            finished: { [self] _ in isEvictingUnacked = false })
     }
 
     /// Frees the memory of a message that is on disk, and returns its cold entry. Returns the same entry if the message

@@ -37,21 +37,21 @@ final class JournalSpace {
     /// Otherwise a crash could lose the records that settled their messages.
     func reclaim() {
         guard store.journal.keepsBytes else { return }
-        if let (last, position) = removal {
+        if let (lastSegment, position) = removal {
             guard position <= store.journal.durable else { return }
             removal = nil
-            store.removeSegments(through: last)
-            if let damagedThrough, last >= damagedThrough { self.damagedThrough = nil }
+            store.removeSegments(through: lastSegment)
+            if let damagedThrough, lastSegment >= damagedThrough { self.damagedThrough = nil }
         }
         guard store.openCommits == 0 else { return }
-        guard let last = lastEmptySegment else { return compact() }
+        guard let lastSegment = lastEmptySegment else { return compact() }
         // Until this node has joined its Raft groups, any segment may hold records of theirs.
         guard !node.storedGroups.isHeld else { return }
         // Keep the newest whole copy of the topology, each Raft group's last snapshot, and everything after them. A
         // cluster's topology is a Raft group.
         let topologyFloor = node.cluster == nil ? store.topology.floor : .max
         let floor = min(topologyFloor, node.replicas.floor ?? .max)
-        let lastRemovable = store.journal.segmentSizes.last { $0.segment <= last && $0.segment < floor }
+        let lastRemovable = store.journal.segmentSizes.last { $0.segment <= lastSegment && $0.segment < floor }
         if let lastRemovable {
             // A later call removes the segments, once everything journaled so far is durable.
             removal = (lastRemovable.segment, store.journal.appended)
@@ -59,16 +59,17 @@ final class JournalSpace {
         }
         // The oldest segment is needed only for the topology or a Raft group, and blocks the removal of all later
         // segments. Rewrite that data if it is small compared with the whole journal.
-        let size = damagedThrough == nil ? store.journal.byteCount : .max
+        // A damaged journal counts as infinitely large, so that the rewrite always takes place.
+        let journalBytes = damagedThrough == nil ? store.journal.byteCount : .max
         #if PLANTED_FAULTS
-            if node.plantedFault == .unreadableFirstIndex, last >= topologyFloor {
+            if node.plantedFault == .unreadableFirstIndex, lastSegment >= topologyFloor {
                 return store.topology.beginRewrite()
             }
         #endif
-        if last >= topologyFloor, size > store.topology.byteCount * Limits.snapshotGain {
+        if lastSegment >= topologyFloor, journalBytes > store.topology.byteCount * Limits.snapshotGain {
             store.topology.beginRewrite()
         } else {
-            node.replicas.rewrite(through: last, freeing: size)
+            node.replicas.rewrite(through: lastSegment, freeing: journalBytes)
         }
     }
 
@@ -84,21 +85,22 @@ final class JournalSpace {
     /// An estimate of the journal bytes that messages need. `keptBytes` is inexact, because it leaves out headers and
     /// counts a body once for each of its queues. So the estimate is based on what the last complete pass had to copy.
     private var neededBytes: Int {
-        let (copied, kept) = lastPass
-        guard store.keptBytes < kept else { return copied + store.keptBytes - kept }
-        return Int(Double(copied) * Double(store.keptBytes) / Double(kept))
+        let (copiedThen, keptThen) = lastPass
+        // If `keptBytes` has grown since that pass, add the growth. If it has shrunk, scale the estimate down.
+        guard store.keptBytes < keptThen else { return copiedThen + store.keptBytes - keptThen }
+        return Int(Double(copiedThen) * Double(store.keptBytes) / Double(keptThen))
     }
 
     /// Size above which the journal is compacted.
     private var allowance: Int {
-        let needed = neededBytes
+        let messageBytes = neededBytes
         let segmentBytes = node.configuration.segmentBytes
         guard node.alarms.isDiskShort else {
-            return max(segmentBytes * Limits.minJournalSegments, needed * Limits.journalFactor)
+            return max(segmentBytes * Limits.minJournalSegments, messageBytes * Limits.journalFactor)
         }
         // The disk alarm is blocking publishers, so even a little garbage is worth compacting.
-        let others = store.topology.byteCount + node.replicas.all.reduce(0) { $0 + $1.neededBytes }
-        return needed + others + max(segmentBytes * 2, needed / Limits.shortDiskPart)
+        let metadataBytes = store.topology.byteCount + node.replicas.all.reduce(0) { $0 + $1.neededBytes }
+        return messageBytes + metadataBytes + max(segmentBytes * 2, messageBytes / Limits.shortDiskPart)
     }
 
     /// Begins a pass if the journal is several times as large as needed, or `always`.
@@ -107,15 +109,15 @@ final class JournalSpace {
         // Restored messages may not be in their queues yet, and would not be found.
         guard pass == nil, store.openCommits == 0, !node.storedGroups.isHeld, node.cluster?.recovered.isEmpty ?? true
         else { return }
-        let size = store.journal.byteCount
-        let isWorthIt = damagedThrough != nil || size > allowance
-        let isDue = isWorthIt && size > nextPassBytes
+        let journalBytes = store.journal.byteCount
+        let isWorthIt = damagedThrough != nil || journalBytes > allowance
+        let isDue = isWorthIt && journalBytes > nextPassBytes
         guard always || isDue else { return }
         // Leave out the open segment, which still takes records, and segments that are not fully on disk yet.
-        let end = min(store.journal.segment, store.journal.readable.segment)
-        let old = store.journal.segmentSizes.filter { $0.segment < end }
-        guard !old.isEmpty else { return }
-        let pass = CompactionPass(old, keptBytes: store.keptBytes, isWhole: always || damagedThrough != nil)
+        let endSegment = min(store.journal.segment, store.journal.readable.segment)
+        let closedSegments = store.journal.segmentSizes.filter { $0.segment < endSegment }
+        guard !closedSegments.isEmpty else { return }
+        let pass = CompactionPass(closedSegments, keptBytes: store.keptBytes, isWhole: always || damagedThrough != nil)
         self.pass = pass
         node.later(.control { pass.proceed(in: $0) })
         node.wakeUnlessTicking()
@@ -128,8 +130,8 @@ final class JournalSpace {
     /// visits every Raft group.
     var roomForCopies: Int {
         let configuration = node.configuration
-        guard let free = configuration.storage.freeBytes else { return .max }
-        return free / configuration.nodesOnDisk - configuration.segmentBytes - node.replicas.unwrittenBytes
+        guard let freeBytes = configuration.storage.freeBytes else { return .max }
+        return freeBytes / configuration.nodesOnDisk - configuration.segmentBytes - node.replicas.unwrittenBytes
     }
 
     /// Whether the journal is small enough once all segments before this one are removed.

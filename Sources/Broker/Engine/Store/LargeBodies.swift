@@ -125,11 +125,11 @@ final class LargeBodies {
     func hasChunks(of record: RecordPosition, ready: ((Node) -> Void)?) -> Bool {
         let bytes = UnsafeRawPointer(store.memory.bytes(of: record))
         let shape = MessageRecord.shape(of: bytes)
-        let missing = (0..<shape.chunkCount).first { MessageRecord.chunk($0, of: bytes, shape).memory == nil }
+        let firstMissingIndex = (0..<shape.chunkCount).first { MessageRecord.chunk($0, of: bytes, shape).memory == nil }
         // Return false even if the read completes synchronously, because `ready` has then already continued the
         // caller's work.
-        if let missing, let ready { _ = chunkMemory(missing, of: record, shape, ready: ready) }
-        return missing == nil
+        if let firstMissingIndex, let ready { _ = chunkMemory(firstMissingIndex, of: record, shape, ready: ready) }
+        return firstMissingIndex == nil
     }
 
     private func receive(
@@ -142,8 +142,9 @@ final class LargeBodies {
         let count = MessageRecord.chunkBytes(index, of: shape.bodyBytes)
         let id = MessageRecord.bodyID(of: bytes, shape)
         do throws(StorageError) {
-            let memory = try fetch.withRecord(0) { found -> RecordPosition? in
-                guard found.kind == RecordKind.chunk.rawValue, let chunk = ChunkRecord(found.payload), chunk.body == id,
+            let memory = try fetch.withRecord(0) { journalRecord -> RecordPosition? in
+                guard journalRecord.kind == RecordKind.chunk.rawValue, let chunk = ChunkRecord(journalRecord.payload),
+                    chunk.body == id,
                     chunk.index == UInt64(index), chunk.bytes.count == count, let start = chunk.bytes.baseAddress
                 else { return nil }
                 let memory = store.memory.allocate(count)
@@ -182,16 +183,17 @@ final class LargeBodies {
     func moveChunks(from old: RecordPosition, to new: RecordPosition) {
         let source = store.memory.bytes(of: old)
         let target = store.memory.bytes(of: new)
-        let from = MessageRecord.shape(of: source)
-        let to = MessageRecord.shape(of: target)
-        guard from.isChunked, from.chunkCount == to.chunkCount else { return }
-        let id = MessageRecord.bodyID(of: source, from)
-        MessageRecord.setBodyID(id, of: target, to)
-        MessageRecord.setBodyID(0, of: source, from)
+        let sourceShape = MessageRecord.shape(of: source)
+        let targetShape = MessageRecord.shape(of: target)
+        guard sourceShape.isChunked, sourceShape.chunkCount == targetShape.chunkCount else { return }
+        let id = MessageRecord.bodyID(of: source, sourceShape)
+        MessageRecord.setBodyID(id, of: target, targetShape)
+        MessageRecord.setBodyID(0, of: source, sourceShape)
         if id != 0 { records[id] = new }
-        for index in 0..<from.chunkCount {
-            MessageRecord.setChunk(index, to: MessageRecord.chunk(index, of: source, from), of: target, to)
-            MessageRecord.setChunk(index, to: MessageRecord.Chunk(), of: source, from)
+        for index in 0..<sourceShape.chunkCount {
+            MessageRecord.setChunk(
+                index, to: MessageRecord.chunk(index, of: source, sourceShape), of: target, targetShape)
+            MessageRecord.setChunk(index, to: MessageRecord.Chunk(), of: source, sourceShape)
         }
     }
 
@@ -200,13 +202,13 @@ final class LargeBodies {
     func shareChunks(of old: RecordPosition, with new: RecordPosition) {
         let source = store.memory.bytes(of: old)
         let target = store.memory.bytes(of: new)
-        let from = MessageRecord.shape(of: source)
-        let to = MessageRecord.shape(of: target)
-        MessageRecord.setBodyID(0, of: target, to)
-        for index in 0..<from.chunkCount {
-            let memory = MessageRecord.chunk(index, of: source, from).memory
+        let sourceShape = MessageRecord.shape(of: source)
+        let targetShape = MessageRecord.shape(of: target)
+        MessageRecord.setBodyID(0, of: target, targetShape)
+        for index in 0..<sourceShape.chunkCount {
+            let memory = MessageRecord.chunk(index, of: source, sourceShape).memory
             if let memory { store.memory.retain(memory) }
-            MessageRecord.setChunk(index, to: MessageRecord.Chunk(memory: memory), of: target, to)
+            MessageRecord.setChunk(index, to: MessageRecord.Chunk(memory: memory), of: target, targetShape)
         }
     }
 
@@ -214,20 +216,20 @@ final class LargeBodies {
 
     /// Copies a chunk if its body is still needed; returns how many bytes were written.
     func rewriteChunk(_ record: JournalRecord) -> Int {
-        guard let found = ChunkRecord(record.payload), let position = records[found.body] else { return 0 }
-        let id = found.body
-        let number = found.index
-        let part = found.bytes
+        guard let chunkRecord = ChunkRecord(record.payload), let position = records[chunkRecord.body] else { return 0 }
+        let id = chunkRecord.body
+        let index = chunkRecord.index
+        let chunkBytes = chunkRecord.bytes
         let bytes = store.memory.bytes(of: position)
         let shape = MessageRecord.shape(of: bytes)
-        guard number < UInt64(shape.chunkCount) else { return 0 }
-        var chunk = MessageRecord.chunk(Int(number), of: bytes, shape)
+        guard index < UInt64(shape.chunkCount) else { return 0 }
+        var chunk = MessageRecord.chunk(Int(index), of: bytes, shape)
         guard chunk.location == record.location else { return 0 }
         // Count the copy as needed before the old record stops being counted.
-        let location = journalChunk(part, Int(number), of: id)
-        store.unkeep(bodyBytes: part.count, in: record.location.segment)
+        let location = journalChunk(chunkBytes, Int(index), of: id)
+        store.unkeep(bodyBytes: chunkBytes.count, in: record.location.segment)
         chunk.location = location
-        MessageRecord.setChunk(Int(number), to: chunk, of: bytes, shape)
-        return part.count
+        MessageRecord.setChunk(Int(index), to: chunk, of: bytes, shape)
+        return chunkBytes.count
     }
 }

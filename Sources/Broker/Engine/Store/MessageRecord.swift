@@ -19,6 +19,8 @@ enum MessageRecord {
     static let memoryBytes = 24
     /// Bytes of the other fixed fields.
     static let fixedBytes = 16
+    /// Bytes of the id that stands in for a chunked body.
+    private static let bodyIDBytes = 8
     /// Bit in the flags: the body is stored in chunks.
     static let chunked: UInt16 = 1
 
@@ -49,14 +51,16 @@ enum MessageRecord {
         var bodyOffset: Int { keyOffset + keyBytes + headerBytes }
         var chunkCount: Int { isChunked ? MessageRecord.chunkCount(bodyBytes) : 0 }
         /// Bytes of the message in the journal, without its chunks.
-        var journaledBytes: Int { bodyOffset - MessageRecord.memoryBytes + (isChunked ? 8 : bodyBytes) }
+        var journaledBytes: Int {
+            bodyOffset - MessageRecord.memoryBytes + (isChunked ? MessageRecord.bodyIDBytes : bodyBytes)
+        }
     }
 
     /// Bytes of a whole record in memory, without the body's chunks.
     @inline(__always)
     static func byteCount(key: Int, header: Int, body: Int, isChunked: Bool) -> Int {
         memoryBytes + fixedBytes + key + header
-            + (isChunked ? 8 + chunkCount(body) * MemoryLayout<Chunk>.stride : body)
+            + (isChunked ? bodyIDBytes + chunkCount(body) * MemoryLayout<Chunk>.stride : body)
     }
 
     static func chunkCount(_ bodyBytes: Int) -> Int { (bodyBytes + Limits.chunkBytes - 1) / Limits.chunkBytes }
@@ -102,8 +106,10 @@ enum MessageRecord {
     @inline(__always)
     static func visibleKeyBytes(of record: UnsafeRawPointer, _ shape: Shape) -> Int {
         let key = record + shape.keyOffset
+        // Both are short strings: one length byte, followed by the text.
         let exchangeBytes = 1 + Int(key.load(as: UInt8.self))
-        return min(shape.keyBytes, exchangeBytes + 1 + Int(key.load(fromByteOffset: exchangeBytes, as: UInt8.self)))
+        let routingKeyBytes = 1 + Int(key.load(fromByteOffset: exchangeBytes, as: UInt8.self))
+        return min(shape.keyBytes, exchangeBytes + routingKeyBytes)
     }
 
     @inline(__always)
@@ -194,7 +200,7 @@ enum MessageRecord {
     }
 
     private static func place(of index: Int, _ shape: Shape) -> Int {
-        shape.bodyOffset + 8 + index * MemoryLayout<Chunk>.stride
+        shape.bodyOffset + bodyIDBytes + index * MemoryLayout<Chunk>.stride
     }
 
     static func chunkBytes(_ index: Int, of bodyBytes: Int) -> Int {

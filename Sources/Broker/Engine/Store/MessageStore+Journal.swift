@@ -14,7 +14,7 @@ extension MessageStore {
         // Any chunks of a large body that are not journaled yet must be written before the message.
         if shape.isChunked { bodies.journalChunks(of: record, shape) }
         let count = shape.journaledBytes
-        let nameBytes = MessageName.byteCount + (hasOwnExpiries ? 8 : 0)
+        let nameBytes = MessageName.byteCount + (hasOwnExpiries ? MemoryLayout<UInt64>.size : 0)
         var writer = append(
             .publish, or: .transactionPublish, ofCommit: currentCommit,
             byteCount: PublishRecord.headerBytes + durable * nameBytes + count)
@@ -57,17 +57,17 @@ extension MessageStore {
             // record's location to that of the latest journal write, so that eviction can tell when the chunks are on
             // disk.
             MessageRecord.setLocation(journal.location, of: memory.bytes(of: entry.record))
-            var spilled = entry
-            spilled.flags |= QueueEntry.chunked
-            return spilled
+            var spilledEntry = entry
+            spilledEntry.flags |= QueueEntry.chunked
+            return spilledEntry
         }
         // A record has one location, so a message in several queues is written for each of them. A message in many
         // queues stays in memory: its copies would take far more of the disk than they free.
         guard memory.references(to: entry.record) <= Limits.spilledCopies else { return entry }
-        guard let own = defragmentation.unshared(entry) else { return nil }
+        guard let unsharedEntry = defragmentation.unshared(entry) else { return nil }
         let name = MessageName(queue: queue.id, sequence: entry.sequence)
-        journal(own.record, as: .transient, name, wallExpiry: wallExpiry(entry.expiry))
-        return own.spilled(to: journal.location)
+        journal(unsharedEntry.record, as: .transient, name, wallExpiry: wallExpiry(entry.expiry))
+        return unsharedEntry.spilled(to: journal.location)
     }
 
     /// Journals a message for one queue, outside any commit.
@@ -87,7 +87,7 @@ extension MessageStore {
     func journal(
         copyOf publish: PublishRecord, as kind: RecordKind, for names: [(name: MessageName, wallExpiry: UInt64)]
     ) -> JournalLocation {
-        let nameBytes = names.count * (MessageName.byteCount + 8)
+        let nameBytes = names.count * (MessageName.byteCount + MemoryLayout<UInt64>.size)
         var writer = append(kind, byteCount: PublishRecord.headerBytes + nameBytes + publish.message.count)
         PublishRecord.writeHeader(
             to: &writer, wallExpiry: QueueEntry.never, names: names.count | PublishRecord.ownExpiries,
@@ -132,7 +132,7 @@ extension MessageStore {
         _ kind: RecordKind, or kindInCommit: RecordKind, ofCommit commit: UInt64?, byteCount: Int
     ) -> ByteWriter {
         guard let commit else { return append(kind, byteCount: byteCount) }
-        var writer = append(kindInCommit, byteCount: 8 + byteCount)
+        var writer = append(kindInCommit, byteCount: MemoryLayout<UInt64>.size + byteCount)
         writer.write(commit)
         return writer
     }

@@ -17,10 +17,13 @@ extension MessageStore {
     /// Puts a message from the leader into memory, without the chunks of a large body. Nil if the bytes are malformed.
     func allocate(mirrored message: UnsafeRawBufferPointer) -> (RecordPosition, MessageRecord.Shape)? {
         guard message.count >= MessageRecord.fixedBytes, let start = message.baseAddress else { return nil }
+        // The message has no in-memory fields. Pointing before it is safe, because `shape(of:)` never reads them.
         let shape = MessageRecord.shape(of: start - MessageRecord.memoryBytes)
+        // The leader does not send the id of a chunked body.
+        let bodyIDBytes = shape.isChunked ? MemoryLayout<UInt64>.size : 0
         guard shape.bodyBytes >= 0, UInt64(shape.bodyBytes) <= Limits.messageBytes,
             shape.isChunked == (shape.bodyBytes > Limits.chunkBytes),
-            shape.journaledBytes - (shape.isChunked ? 8 : 0) == message.count
+            shape.journaledBytes - bodyIDBytes == message.count
         else { return nil }
         let record = memory.allocate(
             MessageRecord.byteCount(
@@ -42,17 +45,17 @@ extension MessageStore {
     func storeBody(_ body: UnsafeRawBufferPointer, in record: RecordPosition) {
         guard let source = body.baseAddress else { return }
         let target = memory.bytes(of: record)
-        let stored = MessageRecord.shape(of: target)
-        guard stored.isChunked else {
-            return (target + stored.bodyOffset).copyMemory(from: source, byteCount: body.count)
+        let shape = MessageRecord.shape(of: target)
+        guard shape.isChunked else {
+            return (target + shape.bodyOffset).copyMemory(from: source, byteCount: body.count)
         }
-        MessageRecord.setBodyID(0, of: target, stored)
-        for index in 0..<stored.chunkCount {
+        MessageRecord.setBodyID(0, of: target, shape)
+        for index in 0..<shape.chunkCount {
             let size = MessageRecord.chunkBytes(index, of: body.count)
             let chunk = memory.allocate(size)
             memory.bytes(of: chunk).copyMemory(from: source + index * Limits.chunkBytes, byteCount: size)
             MessageRecord.setChunk(
-                index, to: MessageRecord.Chunk(memory: chunk), of: memory.bytes(of: record), stored)
+                index, to: MessageRecord.Chunk(memory: chunk), of: memory.bytes(of: record), shape)
         }
     }
 
@@ -104,21 +107,21 @@ extension MessageStore {
         _ bytes: UnsafeRawPointer, _ shape: MessageRecord.Shape, _ body: (UnsafeRawBufferPointer) -> Result
     ) -> Result? {
         let bodyStart = shape.bodyOffset
-        var whole = [UInt8](repeating: 0, count: bodyStart + shape.bodyBytes)
-        let isWhole = whole.withUnsafeMutableBytes { target -> Bool in
+        var buffer = [UInt8](repeating: 0, count: bodyStart + shape.bodyBytes)
+        let isWhole = buffer.withUnsafeMutableBytes { target -> Bool in
             guard let start = target.baseAddress else { return false }
-            let end = MessageRecord.begin(
+            let bodyTarget = MessageRecord.begin(
                 start, key: UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: shape.keyBytes),
                 header: UnsafeRawBufferPointer(start: bytes + shape.headerOffset, count: shape.headerBytes),
                 bodyBytes: shape.bodyBytes, isChunked: false)
             for index in 0..<shape.chunkCount {
                 guard let chunk = MessageRecord.chunk(index, of: bytes, shape).memory else { return false }
-                (end + index * Limits.chunkBytes).copyMemory(
+                (bodyTarget + index * Limits.chunkBytes).copyMemory(
                     from: memory.bytes(of: chunk), byteCount: MessageRecord.chunkBytes(index, of: shape.bodyBytes))
             }
             return true
         }
         guard isWhole else { return nil }
-        return whole.withUnsafeBytes { body(UnsafeRawBufferPointer(rebasing: $0[MessageRecord.memoryBytes...])) }
+        return buffer.withUnsafeBytes { body(UnsafeRawBufferPointer(rebasing: $0[MessageRecord.memoryBytes...])) }
     }
 }

@@ -40,7 +40,7 @@ final class MessageStore {
 
     // What goes into the next batch.
     /// Messages that have ended (left their queues for good) in this tick.
-    @exclusivity(unchecked) private var ended: [MessageName] = []
+    @exclusivity(unchecked) private var endedMessages: [MessageName] = []
 
     // Commits of several slices.
     /// How many multi-slice commits have begun and are not complete.
@@ -57,7 +57,7 @@ final class MessageStore {
     /// The confirms of the last waiter, while more publishes may still join them. It becomes nil once their records are
     /// being written, so that those confirms do not have to wait for later publishes.
     @exclusivity(unchecked) private var openRun: ConfirmRun?
-    private var awaitingBacklog: [(Node) -> Void] = []
+    private var backlogCallbacks: [(Node) -> Void] = []
     private var onAllWritten: (() -> Void)?
     /// Whether the flush timer is running. It delays records that nothing waits for, so that more of them share one
     /// write.
@@ -179,7 +179,7 @@ final class MessageStore {
         // The removal needs no record if the queue is deleted, or if the message would not survive a restart anyway.
         guard !queue.isDeleted, entry.survives else { return }
         let name = MessageName(queue: queue.id, sequence: entry.sequence)
-        if currentCommit == nil { ended.append(name) } else { endedInCommit.append(name) }
+        if currentCommit == nil { endedMessages.append(name) } else { endedInCommit.append(name) }
     }
 
     /// Removes a message whose removal need not be journaled, or already has been. If its confirm is waiting for the
@@ -196,9 +196,9 @@ final class MessageStore {
     /// ended.
     func journalEnds() {
         node.rollForward.postDeadLetters()
-        guard !ended.isEmpty else { return }
-        journal(ends: ended, commit: nil)
-        ended.removeAll(keepingCapacity: true)
+        guard !endedMessages.isEmpty else { return }
+        journal(ends: endedMessages, commit: nil)
+        endedMessages.removeAll(keepingCapacity: true)
     }
 
     // MARK: Orderly stops
@@ -215,8 +215,8 @@ final class MessageStore {
         guard !queues.isEmpty else { return }
         var writer = append(.stopped, byteCount: queues.count * MessageName.byteCount)
         for classic in queues {
-            MessageName(queue: classic.queue.id, sequence: max(classic.deliveredUpTo, classic.markedUpTo)).write(
-                to: &writer)
+            let lastDelivered = max(classic.deliveredUpTo, classic.markedUpTo)
+            MessageName(queue: classic.queue.id, sequence: lastDelivered).write(to: &writer)
         }
     }
 
@@ -281,13 +281,13 @@ final class MessageStore {
     }
 
     /// Calls `resume` after the next write, or when the mirrors have caught up.
-    func whenBacklogShrinks(_ resume: @escaping (Node) -> Void) { awaitingBacklog.append(resume) }
+    func whenBacklogShrinks(_ resume: @escaping (Node) -> Void) { backlogCallbacks.append(resume) }
 
     /// Calls the callbacks that were registered with `whenBacklogShrinks`.
     func resumeWriters() {
-        let waiting = awaitingBacklog
-        awaitingBacklog = []
-        for resume in waiting { resume(node) }
+        let callbacks = backlogCallbacks
+        backlogCallbacks = []
+        for resume in callbacks { resume(node) }
     }
 
     /// Calls `done` once everything that was journaled has been written, or the disk has failed.
@@ -324,7 +324,7 @@ final class MessageStore {
     private func write() {
         isFlushDue = false
         guard let (storage, batch) = journal.beginFlush() else { return }
-        if let last = waiters.last, last.position <= journal.written { openRun = nil }
+        if let lastWaiter = waiters.last, lastWaiter.position <= journal.written { openRun = nil }
         // Retain the node until the write completes. A weak reference would slow down all reference counting on the
         // node.
         let node: Node = node

@@ -101,19 +101,20 @@ struct PublishRecord {
     /// number.
     init?(_ payload: UnsafeRawBufferPointer) {
         var reader = ByteReader(payload)
-        guard let wallExpiry = reader.uint64(), let written = reader.uint32(), let messageBytes = reader.uint32()
+        guard let wallExpiry = reader.uint64(), let countAndFlag = reader.uint32(), let messageBytes = reader.uint32()
         else { return nil }
-        let names = Int(written) & ~Self.ownExpiries
-        let nameBytes = MessageName.byteCount + (written == names ? 0 : 8)
-        guard names > 0, let nameTable = reader.bytes(names * nameBytes), reader.remaining == messageBytes,
+        let queueCount = Int(countAndFlag) & ~Self.ownExpiries
+        let hasOwnExpiries = countAndFlag != queueCount
+        let nameBytes = MessageName.byteCount + (hasOwnExpiries ? MemoryLayout<UInt64>.size : 0)
+        guard queueCount > 0, let nameTable = reader.bytes(queueCount * nameBytes), reader.remaining == messageBytes,
             let shape = MessageRecord.shape(journaled: reader.rest)
         else { return nil }
-        for index in 0..<names {
+        for index in 0..<queueCount {
             var row = ByteReader(nameTable, at: index * nameBytes)
             if MessageName(from: &row) == nil { return nil }
         }
         self.wallExpiry = wallExpiry
-        nameCount = names
+        nameCount = queueCount
         self.nameBytes = nameBytes
         self.shape = shape
         message = reader.rest

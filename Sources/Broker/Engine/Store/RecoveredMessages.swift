@@ -10,9 +10,9 @@ final class RecoveredMessages {
     /// The entries whose records came in order, sorted by arrival.
     private var entries = EntryRing<QueueEntry>()
     /// The index in `entries` just after the message that ended last. A search tries it first.
-    private var hint = 0
+    private var searchHint = 0
     /// Entries whose records came out of order.
-    private var others: [UInt64: QueueEntry] = [:]
+    private var outOfOrderEntries: [UInt64: QueueEntry] = [:]
     /// Ended sequences that are not in `entries`.
     private var endedBefore: Set<UInt64> = []
     /// The purged ranges of sequences. A later record with a sequence in one of them is ignored.
@@ -29,7 +29,7 @@ final class RecoveredMessages {
     /// advances `lastArrival`.
     func expects(_ sequence: UInt64) -> Bool {
         lastArrival = max(lastArrival, QueueEntry.arrival(of: sequence))
-        return place(of: sequence) == nil && others[sequence] == nil && !endedBefore.contains(sequence)
+        return place(of: sequence) == nil && outOfOrderEntries[sequence] == nil && !endedBefore.contains(sequence)
             && !isInEndedRange(sequence)
     }
 
@@ -40,7 +40,7 @@ final class RecoveredMessages {
 
     func add(_ entry: QueueEntry) {
         if !entries.isEmpty, entries[entries.count - 1].arrival >= entry.arrival {
-            others[entry.sequence] = entry
+            outOfOrderEntries[entry.sequence] = entry
         } else {
             entries.append(entry)
         }
@@ -50,13 +50,13 @@ final class RecoveredMessages {
     func end(_ sequence: UInt64) -> QueueEntry? {
         lastArrival = max(lastArrival, QueueEntry.arrival(of: sequence))
         if let place = place(of: sequence) {
-            hint = place + 1
+            searchHint = place + 1
             let entry = entries[place]
             guard entry.flags & Self.ended == 0 else { return nil }
             entries[place].flags |= Self.ended
             return entry
         }
-        if let entry = others.removeValue(forKey: sequence) {
+        if let entry = outOfOrderEntries.removeValue(forKey: sequence) {
             endedBefore.insert(sequence)
             return entry
         }
@@ -66,13 +66,13 @@ final class RecoveredMessages {
 
     /// Ends all messages of a range; returns the entries that were there.
     func end(_ range: ClosedRange<UInt64>) -> [QueueEntry] {
-        let last = QueueEntry.arrival(of: range.upperBound)
-        lastArrival = max(lastArrival, last)
+        let endArrival = QueueEntry.arrival(of: range.upperBound)
+        lastArrival = max(lastArrival, endArrival)
         endedRanges.append(range)
-        endedUpTo = max(endedUpTo, last)
-        var sequences = others.keys.filter(range.contains)  // order-free: sorted below
+        endedUpTo = max(endedUpTo, endArrival)
+        var sequences = outOfOrderEntries.keys.filter(range.contains)  // order-free: sorted below
         var place = firstPlace(from: range.lowerBound)
-        while place < entries.count, entries[place].arrival <= last {
+        while place < entries.count, entries[place].arrival <= endArrival {
             let entry = entries[place]
             if entry.flags & Self.ended == 0, range.contains(entry.sequence) { sequences.append(entry.sequence) }
             place += 1
@@ -82,22 +82,23 @@ final class RecoveredMessages {
 
     /// Takes out the messages that have not ended, by ascending arrival.
     func removeRemaining(_ visit: (QueueEntry) -> Void) {
-        var late = others.values.sorted { ($0.arrival, $0.sequence) < ($1.arrival, $1.sequence) }[...]
-        others = [:]
+        let sortedEntries = outOfOrderEntries.values.sorted { ($0.arrival, $0.sequence) < ($1.arrival, $1.sequence) }
+        var sortedOutOfOrder = sortedEntries[...]
+        outOfOrderEntries = [:]
         while !entries.isEmpty {
             let entry = entries.first
             entries.removeFirst()
-            while let other = late.first, other.arrival < entry.arrival {
-                late.removeFirst()
-                visit(other)
+            while let outOfOrderEntry = sortedOutOfOrder.first, outOfOrderEntry.arrival < entry.arrival {
+                sortedOutOfOrder.removeFirst()
+                visit(outOfOrderEntry)
             }
             if entry.flags & Self.ended == 0 { visit(entry) }
         }
-        for other in late { visit(other) }
+        for outOfOrderEntry in sortedOutOfOrder { visit(outOfOrderEntry) }
     }
 
     private func place(of sequence: UInt64) -> Int? {
-        if hint < entries.count, entries[hint].sequence == sequence { return hint }
+        if searchHint < entries.count, entries[searchHint].sequence == sequence { return searchHint }
         let place = firstPlace(from: sequence)
         return place < entries.count && entries[place].sequence == sequence ? place : nil
     }

@@ -39,7 +39,7 @@ private final class Recovery {
     /// Stored records of Raft groups.
     private var groups = StoredGroups()
     /// The last record of a clean shutdown: queues, and how far they have delivered.
-    private var stop: [MessageName] = []
+    private var cleanStopMarks: [MessageName] = []
     /// The number of topology changes that could not be decoded.
     private var unreadableChanges = 0
     private var summary = RecoverySummary()
@@ -53,41 +53,41 @@ private final class Recovery {
         salvages: Bool, _ read: ((JournalRecord) -> Void) throws(StorageError) -> RecoveredJournal
     ) throws(StorageError) -> RecoverySummary {
         node.storedGroups.isHeld = true
-        let recovered = try read(apply)
+        let journal = try read(apply)
         for record in chunked { store.release(record) }
         guard unreadableChanges == 0 || salvages else {
             throw StorageError(
                 "\(unreadableChanges) of the journal's declarations cannot be read: another version of Warren wrote "
                     + "them. Start that one, or start with --salvage to go on without them and their messages.")
         }
-        store.resume(after: recovered)
-        if !stop.isEmpty { store.journalStart() }
+        store.resume(after: journal)
+        if !cleanStopMarks.isEmpty { store.journalStart() }
         // Trust the record of a clean shutdown only if the journal is undamaged, because a later record that cancelled
         // it may have been lost.
-        if recovered.damage.isEmpty { for name in stop { messages[name.queue]?.deliveredUpTo = name.sequence } }
-        store.topology.recovered(from: recovered.segments.first?.segment ?? 0)
-        summary.damage = recovered.damage
+        if journal.damage.isEmpty { for name in cleanStopMarks { messages[name.queue]?.deliveredUpTo = name.sequence } }
+        store.topology.recovered(from: journal.segments.first?.segment ?? 0)
+        summary.damage = journal.damage
         groups.isHeld = true
-        groups.isSalvaged = !recovered.damage.isEmpty
+        groups.isSalvaged = !journal.damage.isEmpty
         node.storedGroups = groups
         node.rollForward.restore(&messages, in: node)
         if let cluster = node.cluster { restart(cluster) } else { finish() }
         // Fail the start if the store has already failed. Otherwise the node would start and then close every
         // connection.
         if let failure = store.failure { throw failure }
-        if !recovered.damage.isEmpty { store.space.foundDamage(through: recovered.segments.last?.segment) }
+        if !journal.damage.isEmpty { store.space.foundDamage(through: journal.segments.last?.segment) }
         // Damage triggers a compaction. A cluster member postpones it until it knows which messages it may keep.
-        if node.cluster == nil || recovered.damage.isEmpty { store.space.reclaimAfterStart() }
+        if node.cluster == nil || journal.damage.isEmpty { store.space.reclaimAfterStart() }
         return summary
     }
 
     // MARK: Records
 
     private func messages(of queue: UInt64) -> RecoveredMessages {
-        if let known = messages[queue] { return known }
-        let fresh = RecoveredMessages()
-        messages[queue] = fresh
-        return fresh
+        if let queueMessages = messages[queue] { return queueMessages }
+        let newMessages = RecoveredMessages()
+        messages[queue] = newMessages
+        return newMessages
     }
 
     private func apply(_ record: JournalRecord) {
@@ -148,10 +148,10 @@ private final class Recovery {
             let entry: QueueEntry
             if publish.shape.isChunked {
                 if let record { store.memory.retain(record) }
-                guard let kept = record ?? allocate(chunked: publish, at: location) else { return false }
-                record = kept
+                guard let sharedRecord = record ?? allocate(chunked: publish, at: location) else { return false }
+                record = sharedRecord
                 entry = QueueEntry(
-                    sequence: name.sequence, record: kept, bodyBytes: size,
+                    sequence: name.sequence, record: sharedRecord, bodyBytes: size,
                     flags: flags | QueueEntry.flags(journaledIn: location.segment) | QueueEntry.chunked, expiry: expiry)
             } else {
                 entry = QueueEntry(
@@ -171,10 +171,10 @@ private final class Recovery {
         let message = publish.message
         let shape = publish.shape
         guard let id = publish.bodyID, id != 0 else { return nil }
-        let known = store.bodies[id]
-        if let known, isCopy(publish, of: known) {
-            store.memory.retain(known)
-            return known
+        let existingRecord = store.bodies[id]
+        if let existingRecord, isCopy(publish, of: existingRecord) {
+            store.memory.retain(existingRecord)
+            return existingRecord
         }
         let record = store.memory.allocate(
             MessageRecord.byteCount(
@@ -191,16 +191,16 @@ private final class Recovery {
         chunked.append(record)
         // A different message already has this body, so this one is its dead letter and takes over the chunks. The
         // original ends in the same batch.
-        if let known { store.bodies.moveChunks(from: known, to: record) }
+        if let existingRecord { store.bodies.moveChunks(from: existingRecord, to: record) }
         for (index, chunk) in (chunks.removeValue(forKey: id) ?? [:]).sorted(by: { $0.key < $1.key }) {
             _ = set(chunk.location, byteCount: chunk.byteCount, ofChunk: index, of: record)
         }
         return record
     }
 
-    /// Whether a journal record has the same bytes as the message `known`, which is already in memory.
-    private func isCopy(_ publish: PublishRecord, of known: RecordPosition) -> Bool {
-        let bytes = UnsafeRawPointer(store.memory.bytes(of: known))
+    /// Whether a journal record has the same bytes as the message at `record`, which is already in memory.
+    private func isCopy(_ publish: PublishRecord, of record: RecordPosition) -> Bool {
+        let bytes = UnsafeRawPointer(store.memory.bytes(of: record))
         let count = MessageRecord.shape(of: bytes).journaledBytes
         return UnsafeRawBufferPointer(start: bytes + MessageRecord.memoryBytes, count: count)
             .elementsEqual(publish.message)
@@ -236,11 +236,11 @@ private final class Recovery {
     }
 
     private func applyStop(_ payload: UnsafeRawBufferPointer) -> Bool {
-        stop = stride(from: 0, to: payload.count, by: MessageName.byteCount).compactMap {
+        cleanStopMarks = stride(from: 0, to: payload.count, by: MessageName.byteCount).compactMap {
             var reader = ByteReader(payload, at: $0)
             return MessageName(from: &reader)
         }
-        return stop.count * MessageName.byteCount == payload.count
+        return cleanStopMarks.count * MessageName.byteCount == payload.count
     }
 
     private func applySettle(_ payload: UnsafeRawBufferPointer) -> Bool {
@@ -284,9 +284,10 @@ private final class Recovery {
         #if PLANTED_FAULTS
             if node.plantedFault == .unreadableFirstIndex, index == 0 { unreadableChanges += 1 }
         #endif
-        let newest = node.topology.index
+        // Applying the change sets the index, but a rewritten record may be older than the records before it.
+        let highestIndex = node.topology.index
         _ = node.apply(change, index: index)
-        node.topology.move(to: max(newest, index))
+        node.topology.move(to: max(highestIndex, index))
         return true
     }
 

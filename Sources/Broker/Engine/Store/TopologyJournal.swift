@@ -43,19 +43,19 @@ final class TopologyJournal {
     /// Journals the deletion of each exchange in `VirtualHost.deletedExchanges`, and returns whether there were any.
     /// This matters for auto-delete exchanges that lost their last binding, because a replay might not delete them.
     func journalCascade() -> Bool {
-        var hasAny = false
+        var didJournal = false
         // order-free: a change concerns one of them
         for host in store.node.topology.virtualHosts.values where !host.deletedExchanges.isEmpty {
-            let deleted = host.deletedExchanges
+            let deletedNames = host.deletedExchanges
             host.deletedExchanges = []
             guard store.journal.keepsBytes else { continue }
-            for name in deleted where host.exchanges[name] == nil {
+            for name in deletedNames where host.exchanges[name] == nil {
                 let change = TopologyChange.deleteExchange(virtualHost: host.name, name: name, ifUnused: false)
                 journal(change, index: store.node.topology.index)
-                hasAny = true
+                didJournal = true
             }
         }
-        return hasAny
+        return didJournal
     }
 
     /// Journals the whole topology again, in slices, so that the segments with its old records can be removed.
@@ -69,15 +69,15 @@ final class TopologyJournal {
     /// Journals the next changes; returns whether those were the last.
     @discardableResult
     private func continueRewrite(atMost count: Int) -> Bool {
-        guard var rest = rewrite.take() else { return true }
-        for (index, change) in rest.changes.prefix(count) { rest.bytes += write(change, index: index) }
-        rest.changes = rest.changes.dropFirst(count)
-        guard rest.changes.isEmpty else {
-            rewrite = rest
+        guard var progress = rewrite.take() else { return true }
+        for (index, change) in progress.changes.prefix(count) { progress.bytes += write(change, index: index) }
+        progress.changes = progress.changes.dropFirst(count)
+        guard progress.changes.isEmpty else {
+            rewrite = progress
             return false
         }
-        floor = rest.floor
-        byteCount = rest.bytes
+        floor = progress.floor
+        byteCount = progress.bytes
         return true
     }
 

@@ -30,7 +30,8 @@ struct SlotList<Element: AnyObject> {
         guard slots.indices.contains(place), slots[place] === element else { return }
         slots[place] = nil
         count -= 1
-        guard slots.count - count > max(Self.gapsKept, count) else { return }
+        let gapCount = slots.count - count
+        guard gapCount > max(Self.gapsKept, count) else { return }
         slots.removeAll { $0 == nil }
         for (place, element) in slots.enumerated() { element?[keyPath: position] = place }
     }

@@ -78,8 +78,8 @@ extension Node {
     private func declareExchange(
         in host: VirtualHost, _ name: String, _ settings: ExchangeDefinition
     ) throws(ProtocolException) -> NodeAnswer {
-        if let known = host.exchanges[name] {
-            try checkEquivalent(known, settings, host)
+        if let existingExchange = host.exchanges[name] {
+            try checkEquivalent(existingExchange, settings, host)
             return .done
         }
         host.add(Exchange(name: name, settings: settings))
@@ -147,10 +147,11 @@ extension Node {
     private func declareQueue(
         in host: VirtualHost, _ name: String, _ settings: QueueDefinition
     ) throws(ProtocolException) -> NodeAnswer {
-        if let known = host.queuesByName[name] {
-            try checkEquivalent(known, settings)
-            known.classic?.touch()
-            return .declared(queue: name, messages: known.stored?.readyCount ?? 0, consumers: known.consumers.count)
+        if let existingQueue = host.queuesByName[name] {
+            try checkEquivalent(existingQueue, settings)
+            existingQueue.classic?.touch()
+            return .declared(
+                queue: name, messages: existingQueue.stored?.readyCount ?? 0, consumers: existingQueue.consumers.count)
         }
         let queue = Queue(id: topology.index, name: name, virtualHost: host, settings: settings, node: self)
         host.add(queue)

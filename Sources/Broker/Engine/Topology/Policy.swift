@@ -45,9 +45,9 @@ struct Policy: Hashable, Sendable {
     func doubted(by others: [Policy]) -> Policy {
         var pairs = definition.pairs.filter { !Self.dropping.contains($0.name) }
         for group in Self.keeping where definition[group[0]] == nil {
-            guard let other = others.first(where: { $0.definition[group[0]] != nil }) else { continue }
+            guard let donor = others.first(where: { $0.definition[group[0]] != nil }) else { continue }
             pairs.removeAll { group.contains($0.name) }
-            pairs += other.definition.pairs.filter { group.contains($0.name) }
+            pairs += donor.definition.pairs.filter { group.contains($0.name) }
         }
         var policy = self
         policy.definition = FieldTable(pairs.sorted { $0.name < $1.name })
@@ -55,15 +55,16 @@ struct Policy: Hashable, Sendable {
     }
 
     /// Merges this operator policy into a queue's own policy, which may be nil.
-    func limiting(_ own: Policy?) -> Policy {
-        var merged = own ?? Policy(name: "", pattern: pattern)
-        let overriding = definition.pairs.filter { pair in
+    func limiting(_ queuePolicy: Policy?) -> Policy {
+        var merged = queuePolicy ?? Policy(name: "", pattern: pattern)
+        let overridingPairs = definition.pairs.filter { pair in
             OperatorPolicy.overrides(
                 pair.name, own: merged.definition[pair.name]?.integer.map(Int.init(clamping:)),
                 with: pair.value.integer.map(Int.init(clamping:)))
         }
-        let others = merged.definition.pairs.filter { pair in !overriding.contains { $0.name == pair.name } }
-        merged.definition = FieldTable((overriding + others).sorted { $0.name < $1.name })
+        let remainingPairs = merged.definition.pairs.filter { pair in !overridingPairs.contains { $0.name == pair.name }
+        }
+        merged.definition = FieldTable((overridingPairs + remainingPairs).sorted { $0.name < $1.name })
         merged.operatorName = name.isEmpty ? nil : name
         return merged
     }
@@ -122,7 +123,7 @@ struct Policies {
     func effective(for name: String, _ subject: PolicySubject) -> (policy: Policy?, steps: Int) {
         var steps = 0
         var doubt: String?
-        func first(of ranking: PolicyRanking<Policy>) -> Policy? {
+        func bestPolicy(of ranking: PolicyRanking<Policy>) -> Policy? {
             // Operator policies have a budget of their own, which other policies cannot use up.
             var budget = Pattern.Budget(steps: Limits.policyStepsPerName)
             let (winner, undecided) = ranking.choose(for: name, subject, budget: &budget)
@@ -131,8 +132,10 @@ struct Policies {
             doubt = doubt ?? "policy '\(policy.name)': \(cause)"
             return (winner ?? Policy(name: "", pattern: "")).doubted(by: undecided.map(\.policy))
         }
-        var policy = first(of: ranking)
-        if subject != .exchange, let limit = first(of: operatorRanking) { policy = limit.limiting(policy) }
+        var policy = bestPolicy(of: ranking)
+        if subject != .exchange, let operatorPolicy = bestPolicy(of: operatorRanking) {
+            policy = operatorPolicy.limiting(policy)
+        }
         policy?.doubt = doubt
         return (policy, steps)
     }
@@ -141,17 +144,17 @@ struct Policies {
 /// The policy of one object, cached until policies change.
 struct PolicyChoice {
     /// The last result, and the version of the policies that it is valid for.
-    private var found: (version: UInt64, policy: Policy?)?
+    private var cachedResult: (version: UInt64, policy: Policy?)?
     /// The number of pattern-matching steps that the last lookup took.
     private(set) var steps = 0
 
-    func isCurrent(in policies: Policies) -> Bool { found?.version == policies.version }
+    func isCurrent(in policies: Policies) -> Bool { cachedResult?.version == policies.version }
 
     /// The policy that currently applies.
     mutating func current(in policies: Policies, for name: String, _ subject: PolicySubject) -> Policy? {
-        if let found, found.version == policies.version { return found.policy }
+        if let cachedResult, cachedResult.version == policies.version { return cachedResult.policy }
         let (policy, steps) = policies.effective(for: name, subject)
-        found = (policies.version, policy)
+        cachedResult = (policies.version, policy)
         self.steps = steps
         if subject == .exchange, let doubt = policy?.doubt { policies.reportDoubt(name, doubt) }
         return policy

@@ -7,9 +7,9 @@ final class PolicyRollout {
     /// Whether some queues may still have an earlier policy.
     private(set) var isRunning = false
     /// The queues still to visit; nil if the next slice begins with the first queue.
-    private var rest: ArraySlice<Queue?>?
+    private var remainingQueues: ArraySlice<Queue?>?
     /// Control plane requests that have succeeded, but are answered only when every queue has its new policy.
-    private var unanswered: [UInt64] = []
+    private var unansweredRequests: [UInt64] = []
     /// Imports that have begun and not ended. One whose node stays down never ends, so each has a deadline.
     private var imports: [(id: ImportID, deadline: Instant)] = []
 
@@ -17,7 +17,7 @@ final class PolicyRollout {
     func restart(in node: Node) {
         // A policy may name another alternate exchange, which makes cached routes stale.
         node.topology.invalidateRoutes()
-        rest = nil
+        remainingQueues = nil
         guard !isRunning else { return }
         isRunning = true
         node.later(.control { [self] in proceed(in: $0) })
@@ -32,12 +32,12 @@ final class PolicyRollout {
         while !proceed(in: node) {}
     }
 
-    func answerWhenFinished(_ request: UInt64) { unanswered.append(request) }
+    func answerWhenFinished(_ request: UInt64) { unansweredRequests.append(request) }
 
     /// Does one slice; returns whether it was the last.
     private func proceed(in node: Node) -> Bool {
         guard isRunning else { return true }
-        var queues = rest ?? node.topology.queues.slots[...]
+        var queues = remainingQueues ?? node.topology.queues.slots[...]
         var budget = node.slice(Limits.policyStepsPerSlice)
         while budget > 0, let slot = queues.popFirst() {
             guard let queue = slot, !queue.isDeleted else { continue }
@@ -47,14 +47,14 @@ final class PolicyRollout {
             if !wasCurrent { budget -= queue.policyChoice.steps }
         }
         guard queues.isEmpty else {
-            rest = queues
+            remainingQueues = queues
             return false
         }
-        let done = unanswered
+        let finishedRequests = unansweredRequests
         isRunning = false
-        rest = nil
-        unanswered = []
-        for request in done { node.answerControl(request, .done) }
+        remainingQueues = nil
+        unansweredRequests = []
+        for request in finishedRequests { node.answerControl(request, .done) }
         return true
     }
 

@@ -37,9 +37,9 @@ enum QueueArguments {
         let isQuorum = definition.isQuorum
         // Arguments that belong to other queue types are refused whatever their values, but only after the remaining
         // arguments have been checked.
-        let foreign = (isQuorum ? ofClassicQueues : ofQuorumQueues) + ofStreams
-        let own = FieldTable(definition.arguments.pairs.filter { !foreign.contains($0.name) })
-        let reader = ArgumentReader(own, queue: queue, virtualHost: virtualHost)
+        let foreignNames = (isQuorum ? ofClassicQueues : ofQuorumQueues) + ofStreams
+        let ownArguments = FieldTable(definition.arguments.pairs.filter { !foreignNames.contains($0.name) })
+        let reader = ArgumentReader(ownArguments, queue: queue, virtualHost: virtualHost)
         // The results are discarded: the arguments are parsed only to throw if one is invalid.
         _ = try DeadLetterTarget(definition.arguments, queue: queue, virtualHost: virtualHost)
         try checkType(reader)
@@ -57,7 +57,7 @@ enum QueueArguments {
         _ = try reader.boolean(singleActiveConsumer)
         if isQuorum { try QuorumSettings.check(reader) }
         try ArgumentReader(definition.arguments, queue: queue, virtualHost: virtualHost).refuse(
-            foreign, isQuorum: isQuorum)
+            foreignNames, isQuorum: isQuorum)
         if isQuorum { try QuorumSettings.check(definition, queue: queue, virtualHost: virtualHost) }
     }
 

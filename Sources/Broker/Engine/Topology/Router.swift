@@ -48,9 +48,9 @@ final class CachedRoute {
     @inline(__always)
     func answers(_ bytes: UnsafeRawBufferPointer, version: UInt64) -> Bool {
         guard self.version == version, key.count == bytes.count else { return false }
-        return key.withUnsafeBytes { known in
-            guard let left = known.baseAddress, let right = bytes.baseAddress else { return true }
-            return equal(left, right, known.count)
+        return key.withUnsafeBytes { ownKey in
+            guard let left = ownKey.baseAddress, let right = bytes.baseAddress else { return true }
+            return equal(left, right, ownKey.count)
         }
     }
 }
@@ -105,9 +105,9 @@ struct Router {
     /// queues, because otherwise publishers that use many different routing keys would fill the memory with copies.
     static let maxOwnList = 1024
 
-    private var recent = [CachedRoute?](repeating: nil, count: Router.slots)
+    private var recentRoutes = [CachedRoute?](repeating: nil, count: Router.slots)
     private var sharedLists: [[Queue]] = []
-    private var references = 0
+    private var referenceCount = 0
     private var version: UInt64 = 0
 
     /// The route for `key` (see `CachedRoute.key`), whose parts are `exchange` and `routingKey`. Nil if the exchange
@@ -118,52 +118,53 @@ struct Router {
     ) -> CachedRoute? {
         // The route may be in either slot of a pair. The even slot holds the newer route.
         let slot = Router.slot(of: key) & ~1
-        if let known = recent[slot], known.virtualHost === virtualHost,
-            known.answers(key, version: node.topology.version)
+        if let cachedRoute = recentRoutes[slot], cachedRoute.virtualHost === virtualHost,
+            cachedRoute.answers(key, version: node.topology.version)
         {
-            return known
+            return cachedRoute
         }
-        if let known = recent[slot | 1], known.virtualHost === virtualHost,
-            known.answers(key, version: node.topology.version)
+        if let cachedRoute = recentRoutes[slot | 1], cachedRoute.virtualHost === virtualHost,
+            cachedRoute.answers(key, version: node.topology.version)
         {
-            return known
+            return cachedRoute
         }
-        guard let found = virtualHost.exchanges[String(decoding: exchange, as: UTF8.self)] else { return nil }
+        guard let source = virtualHost.exchanges[String(decoding: exchange, as: UTF8.self)] else { return nil }
         if version != node.topology.version {
             version = node.topology.version
             // Drop the stale routes if they refer to many queues, because they retain queues that may have been
             // deleted.
-            if references > Self.slots { emptyCache() }
+            if referenceCount > Self.slots { emptyCache() }
         }
-        let (queues, usedHeaders) = virtualHost.route(from: found, routingKey) { nil }
-        let replyAddress = queues.isEmpty ? ReplyAddress(key: routingKey, of: found) : nil
+        // A cached route serves many messages, so it is computed without any message's headers.
+        let (queues, usedHeaders) = virtualHost.route(from: source, routingKey, headers: { nil })
+        let replyAddress = queues.isEmpty ? ReplyAddress(key: routingKey, of: source) : nil
         let route = CachedRoute(
-            key: Array(key), virtualHost: virtualHost, exchange: found, queues: counted(queues),
+            key: Array(key), virtualHost: virtualHost, exchange: source, queues: listToStore(queues),
             dependsOnHeaders: usedHeaders, version: node.topology.version, replies: replyAddress.map { [$0] } ?? [])
-        recent[slot | 1] = recent[slot]
-        recent[slot] = route
+        recentRoutes[slot | 1] = recentRoutes[slot]
+        recentRoutes[slot] = route
         return route
     }
 
     private mutating func emptyCache() {
-        recent = [CachedRoute?](repeating: nil, count: Self.slots)
+        recentRoutes = [CachedRoute?](repeating: nil, count: Self.slots)
         sharedLists = []
-        references = 0
+        referenceCount = 0
     }
 
-    /// Adds the queues of a new route to `references`, and returns the array to store. A long list reuses an equal
-    /// array from `sharedLists` if there is one.
-    private mutating func counted(_ queues: [Queue]) -> [Queue] {
+    /// Adds the queues of a new route to `referenceCount`, and returns the array to store. A long list reuses an
+    /// equal array from `sharedLists` if there is one.
+    private mutating func listToStore(_ queues: [Queue]) -> [Queue] {
         let isLong = queues.count > Self.maxOwnList
-        if isLong,
-            let known = sharedLists.first(where: {
+        if isLong {
+            // Comparing the counts and the last queues first rules out most lists quickly.
+            let equalList = sharedLists.first {
                 $0.count == queues.count && $0.last === queues.last && $0.elementsEqual(queues, by: ===)
-            })
-        {
-            return known
+            }
+            if let equalList { return equalList }
         }
-        if references + queues.count > Self.maxReferences { emptyCache() }
-        references += queues.count
+        if referenceCount + queues.count > Self.maxReferences { emptyCache() }
+        referenceCount += queues.count
         if isLong { sharedLists.append(queues) }
         return queues
     }

@@ -114,35 +114,37 @@ final class VirtualHost {
         from exchange: Exchange, _ routingKey: UnsafeRawBufferPointer, copies: [[UInt8]] = [],
         headers: () -> FieldTable?
     ) -> (queues: [Queue], usedHeaders: Bool) {
-        var found: [Queue] = []
+        var targetQueues: [Queue] = []
         var seenQueues: Set<UInt64> = []
         var seenExchanges: Set<ObjectIdentifier> = []
-        var waiting: [Exchange] = []
+        var pendingExchanges: [Exchange] = []
         var messageHeaders: FieldTable?
         var usedHeaders = false
         // Most messages pass one exchange and reach one queue. For those the sets stay empty, and cost nothing.
-        func reach(_ further: Exchange?) {
-            guard let further, further !== exchange, seenExchanges.insert(ObjectIdentifier(further)).inserted else {
+        func reach(_ nextExchange: Exchange?) {
+            guard let nextExchange, nextExchange !== exchange,
+                seenExchanges.insert(ObjectIdentifier(nextExchange)).inserted
+            else {
                 return
             }
-            waiting.append(further)
+            pendingExchanges.append(nextExchange)
         }
         func reach(_ queue: Queue?) {
-            guard let queue, queue !== found.first, found.isEmpty || seenQueues.insert(queue.id).inserted else {
-                return
-            }
-            found.append(queue)
+            // The first queue is not stored in `seenQueues`, so it is compared separately.
+            guard let queue, queue !== targetQueues.first else { return }
+            let isNew = targetQueues.isEmpty || seenQueues.insert(queue.id).inserted
+            if isNew { targetQueues.append(queue) }
         }
-        var first: Exchange? = exchange
-        while let next = first.take() ?? waiting.popLast() {
-            if next.settings.kind == .headers, !usedHeaders {
+        var startExchange: Exchange? = exchange
+        while let current = startExchange.take() ?? pendingExchanges.popLast() {
+            if current.settings.kind == .headers, !usedHeaders {
                 usedHeaders = true
                 messageHeaders = headers()
             }
-            var destinations = destinations(of: next, routingKey, headers: messageHeaders)
-            if !copies.isEmpty, next.settings.kind == .direct || next.settings.kind == .topic {
+            var destinations = destinations(of: current, routingKey, headers: messageHeaders)
+            if !copies.isEmpty, current.settings.kind == .direct || current.settings.kind == .topic {
                 for key in copies {
-                    destinations += key.withUnsafeBytes { self.destinations(of: next, $0, headers: nil) }
+                    destinations += key.withUnsafeBytes { self.destinations(of: current, $0, headers: nil) }
                 }
             }
             for destination in destinations {
@@ -151,9 +153,9 @@ final class VirtualHost {
                 case .exchange(let name): reach(exchanges[name])
                 }
             }
-            if destinations.isEmpty, let name = next.alternate(under: policies) { reach(exchanges[name]) }
+            if destinations.isEmpty, let name = current.alternate(under: policies) { reach(exchanges[name]) }
         }
-        return (found, usedHeaders)
+        return (targetQueues, usedHeaders)
     }
 
     /// The destinations that one exchange routes a message to. For the default exchange, that is the queue that the

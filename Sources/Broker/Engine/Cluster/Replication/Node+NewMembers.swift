@@ -24,16 +24,19 @@ extension Node {
             refuse(message, replica)
             return nil
         }
-        // A queue's member must not start while `storedGroups` is held, because the Raft records recovered from the
-        // journal have not been assigned to their queues yet.
         if message.group == RaftRecord.metadata {
             if replica?.isLost == true { cluster?.metadata.begin(as: message.to) }
-        } else if !storedGroups.isHeld, let queue = quorum.queue(QuorumMember.queue(of: message.group)),
-            replica != nil || message.to.incarnation > 0
-        {
-            begin(queue, as: message.to)
+        } else if !storedGroups.isHeld, let queue = quorum.queue(QuorumMember.queue(of: message.group)) {
+            // A queue's member must not start while `storedGroups` is held, because the Raft records recovered from the
+            // journal have not been assigned to their queues yet.
+            let replacesMember = replica != nil
+            let wasAddedLater = message.to.incarnation > 0
+            if replacesMember || wasAddedLater { begin(queue, as: message.to) }
         }
-        return replicas[message.group].flatMap { $0.group.member == message.to ? $0 : nil }
+        guard let currentReplica = replicas[message.group], currentReplica.group.member == message.to else {
+            return nil
+        }
+        return currentReplica
     }
 
     /// Whether a new member may replace the present one. A lost member is replaced only by an incarnation that the node
@@ -47,11 +50,12 @@ extension Node {
 
     /// Tells the sender that the member it wrote to is gone, and which incarnation a new member must have.
     private func refuse(_ message: RaftMessage, _ replica: RaftReplica) {
-        let current = replica.group.member.incarnation
-        let wanted = replica.isLost ? max(newIncarnations, current + 1) : current
-        guard message.to.incarnation < wanted else { return }
+        let currentIncarnation = replica.group.member.incarnation
+        let wantedIncarnation = replica.isLost ? max(newIncarnations, currentIncarnation + 1) : currentIncarnation
+        guard message.to.incarnation < wantedIncarnation else { return }
         cluster?.send(
-            MemberLoss(member: message.to.incarnation, wanted: wanted).encoded(), .memberLost, group: message.group,
+            MemberLoss(member: message.to.incarnation, wanted: wantedIncarnation).encoded(), .memberLost,
+            group: message.group,
             to: message.from.node)
     }
 }

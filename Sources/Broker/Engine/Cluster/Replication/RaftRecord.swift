@@ -52,10 +52,11 @@ enum RaftRecord {
     /// Writes a `raftWrite` straight into the journal. Pass `member` only if earlier records do not already identify
     /// the member.
     static func append(
-        group: UInt64, of member: MemberID? = nil, _ more: WriteFlags = [], hardState: HardState?, firstIndex: UInt64,
+        group: UInt64, of member: MemberID? = nil, _ extraFlags: WriteFlags = [], hardState: HardState?,
+        firstIndex: UInt64,
         _ entries: some Collection<RaftEntry>, to journal: inout Journal
     ) {
-        var flags = more.union(.longMembers)
+        var flags = extraFlags.union(.longMembers)
         if hardState != nil { flags.insert(.hardState) }
         if hardState?.vote != nil { flags.insert(.vote) }
         if member != nil { flags.insert(.member) }
@@ -85,16 +86,18 @@ enum RaftRecord {
 
     /// Writes that a new member of a group starts here. Records of an earlier member do not belong to it.
     static func appendBeginning(
-        group: UInt64, of member: MemberID, _ more: WriteFlags = [], to journal: inout Journal
+        group: UInt64, of member: MemberID, _ extraFlags: WriteFlags = [], to journal: inout Journal
     ) {
         append(
-            group: group, of: member, more.union(.anew), hardState: nil, firstIndex: 1, EmptyCollection(), to: &journal)
+            group: group, of: member, extraFlags.union(.anew), hardState: nil, firstIndex: 1, EmptyCollection(),
+            to: &journal)
     }
 
     /// Writes that the member here has lost its data and must not run again.
-    static func appendLoss(group: UInt64, _ more: WriteFlags = [], to journal: inout Journal) {
+    static func appendLoss(group: UInt64, _ extraFlags: WriteFlags = [], to journal: inout Journal) {
         append(
-            group: group, more.union([.anew, .lost]), hardState: nil, firstIndex: 1, EmptyCollection(), to: &journal)
+            group: group, extraFlags.union([.anew, .lost]), hardState: nil, firstIndex: 1, EmptyCollection(),
+            to: &journal)
     }
 
     /// Writes that the members of the node's other groups have been marked as lost.
@@ -169,12 +172,12 @@ struct StoredGroup {
     /// The newest complete snapshot.
     private(set) var snapshot: (mark: SnapshotMark, bytes: [UInt8])?
     private(set) var entries: [RaftEntry] = []
-    private var partial: (mark: SnapshotMark, bytes: [UInt8])?
+    private var partialSnapshot: (mark: SnapshotMark, bytes: [UInt8])?
     /// The index of the first entry in each segment, in order.
     private var segments: [(segment: UInt64, first: UInt64)] = []
 
     /// The member that the records explicitly name, if any.
-    private var named: MemberID?
+    private var namedMember: MemberID?
     /// The member here has lost its data, and no new one has started since.
     private(set) var isLost = false
     /// Only for the metadata group: whether the node's members of other groups may have lost data and still need to be
@@ -183,27 +186,30 @@ struct StoredGroup {
 
     /// The member that these records belong to; nil if they say that the node is not a member.
     func member(on node: UInt32) -> MemberID? {
-        let logged = entries.filter { $0.kind == .membership }.compactMap { Membership(entry: $0) }
-        let memberships = [snapshot?.mark.membership].compactMap { $0 } + logged
-        guard let latest = memberships.last else { return named ?? MemberID(node: node) }
-        guard let named else { return (latest.voters + latest.learners).last { $0.node == node } }
+        let loggedMemberships = entries.filter { $0.kind == .membership }.compactMap { Membership(entry: $0) }
+        let memberships = [snapshot?.mark.membership].compactMap { $0 } + loggedMemberships
+        guard let latestMembership = memberships.last else { return namedMember ?? MemberID(node: node) }
+        guard let namedMember else {
+            return (latestMembership.voters + latestMembership.learners).last { $0.node == node }
+        }
         // Being absent from the latest membership does not prove removal, because a new member's log may not yet
         // contain the entry that added it.
-        let wasRemoved = !latest.contains(named) && memberships.contains { $0.contains(named) }
-        return wasRemoved ? nil : named
+        let wasRemoved = !latestMembership.contains(namedMember) && memberships.contains { $0.contains(namedMember) }
+        return wasRemoved ? nil : namedMember
     }
 
     /// Whether the member was added to a group that was already running.
-    var isNewcomer: Bool { named.map { $0.incarnation > 0 } ?? false }
+    var isNewcomer: Bool { namedMember.map { $0.incarnation > 0 } ?? false }
 
     /// Whether the journal has no records of the group.
     var isEmpty: Bool {
-        hardState == HardState() && snapshot == nil && entries.isEmpty && named == nil && !isLost
+        hardState == HardState() && snapshot == nil && entries.isEmpty && namedMember == nil && !isLost
     }
 
     /// Reads a `raftWrite` of a segment; false if it is malformed.
     mutating func applyWrite(_ payload: UnsafeRawBufferPointer, in segment: UInt64) -> Bool {
         var reader = ByteReader(payload)
+        // The first field is the group's number, which the caller has already read.
         guard reader.uint64() != nil, let bits = reader.uint8(), let first = reader.uint64() else {
             return false
         }
@@ -214,6 +220,7 @@ struct StoredGroup {
         }
         let isLong = flags.contains(.longMembers)
         if flags.contains(.anew) {
+            // Discard the earlier records. Keep `areOthersLost`, which is about the other groups.
             let areOthersLost = areOthersLost
             self = StoredGroup()
             self.areOthersLost = areOthersLost
@@ -222,7 +229,7 @@ struct StoredGroup {
         if flags.contains(.othersLost) { areOthersLost = true }
         if flags.contains(.member) {
             guard let member = reader.member(isLong: isLong) else { return false }
-            named = member
+            namedMember = member
         }
         if flags.contains(.hardState) {
             guard let term = reader.uint64(), let member = reader.member(isLong: isLong) else { return false }
@@ -230,8 +237,10 @@ struct StoredGroup {
         }
         // Remove the entries that this write replaces. Search from the end, because the log may be very long and
         // usually nothing is removed.
-        entries.removeLast(entries.count - (entries.lastIndex { $0.index < first }.map { $0 + 1 } ?? 0))
-        segments.removeLast(segments.count - (segments.lastIndex { $0.first < first }.map { $0 + 1 } ?? 0))
+        let keptEntryCount = entries.lastIndex { $0.index < first }.map { $0 + 1 } ?? 0
+        entries.removeLast(entries.count - keptEntryCount)
+        let keptSegmentCount = segments.lastIndex { $0.first < first }.map { $0 + 1 } ?? 0
+        segments.removeLast(segments.count - keptSegmentCount)
         if segments.last?.segment != segment { segments.append((segment, first)) }
         while reader.remaining > 0 {
             guard let index = reader.uint64(), let term = reader.uint64(), let kind = reader.uint8(),
@@ -246,21 +255,24 @@ struct StoredGroup {
     /// Reads a `raftSnapshot`; false if it is malformed.
     mutating func applySnapshot(_ payload: UnsafeRawBufferPointer) -> Bool {
         var reader = ByteReader(payload)
+        // The first field is the group's number, which the caller has already read.
         guard reader.uint64() != nil, let index = reader.uint64(), let term = reader.uint64(),
             let offset = reader.uint64(), let flags = reader.uint8()
         else { return false }
         guard let membership = reader.membership(isLong: flags & RaftRecord.longMembersFlag != 0) else { return false }
-        let found = SnapshotMark(position: LogPosition(index: index, term: term), membership: membership)
-        if offset == 0 { partial = (found, []) }
-        guard let begun = partial, begun.mark == found, UInt64(begun.bytes.count) == offset else {
+        let mark = SnapshotMark(position: LogPosition(index: index, term: term), membership: membership)
+        if offset == 0 { partialSnapshot = (mark, []) }
+        guard let earlierPieces = partialSnapshot, earlierPieces.mark == mark,
+            UInt64(earlierPieces.bytes.count) == offset
+        else {
             // The first piece was in a segment that has been removed. A newer snapshot follows.
-            partial = nil
+            partialSnapshot = nil
             return true
         }
-        partial?.bytes += Array(reader.rest)
+        partialSnapshot?.bytes += Array(reader.rest)
         if flags & RaftRecord.lastPieceFlag != 0 {
-            snapshot = partial
-            partial = nil
+            snapshot = partialSnapshot
+            partialSnapshot = nil
         }
         return true
     }
@@ -305,16 +317,16 @@ extension ByteReader {
 
     /// Reads the voters and learners. Their counts come first.
     fileprivate mutating func membership(isLong: Bool) -> Membership? {
-        guard let voters = uint32(), let learners = uint32(), voters <= Membership.maxMembers,
-            learners <= Membership.maxMembers
+        guard let voterCount = uint32(), let learnerCount = uint32(), voterCount <= Membership.maxMembers,
+            learnerCount <= Membership.maxMembers
         else { return nil }
         var members: [MemberID] = []
-        for _ in 0..<voters + learners {
+        for _ in 0..<voterCount + learnerCount {
             guard let member = member(isLong: isLong) else { return nil }
             members.append(member)
         }
         // A valid record names no member twice.
         guard Set(members).count == members.count, members.count <= Membership.maxMembers else { return nil }
-        return Membership(voters: Array(members[..<Int(voters)]), learners: Array(members[Int(voters)...]))
+        return Membership(voters: Array(members[..<Int(voterCount)]), learners: Array(members[Int(voterCount)...]))
     }
 }

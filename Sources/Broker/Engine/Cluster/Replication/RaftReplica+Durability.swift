@@ -58,15 +58,17 @@ extension RaftReplica {
     /// memory.
     func dropCovered() {
         guard let machine, !group.isFollowerCatchingUp(now: node.now.nanoseconds) else { return }
-        let before = (group.basePosition, snapshots.count)
+        let oldBasePosition = group.basePosition
+        let oldSnapshotCount = snapshots.count
         group.dropCovered(keeping: machine.entriesKept, bytes: Limits.quorumKeptBytes)
         forgetOldSnapshots()
-        if before != (group.basePosition, snapshots.count) { node.quorum.activity &+= 1 }
+        let hasFreedMemory = group.basePosition != oldBasePosition || snapshots.count != oldSnapshotCount
+        if hasFreedMemory { node.quorum.activity &+= 1 }
     }
 
     private func forgetOldSnapshots() {
-        guard let last = snapshots.last?.index else { return }
-        snapshots.removeAll { $0.index < last && !group.isSnapshotNeeded(at: $0.index) }
+        guard let newestIndex = snapshots.last?.index else { return }
+        snapshots.removeAll { $0.index < newestIndex && !group.isSnapshotNeeded(at: $0.index) }
     }
 
     // MARK: Taking
@@ -75,27 +77,33 @@ extension RaftReplica {
     /// snapshot of the state machine, the hard state, and the entries that are not applied yet. A large snapshot takes
     /// several ticks. Pass `hasRoom` if the disk is already known to have room for the snapshot.
     func writeSnapshot(hasRoom: Bool = false) {
-        guard !isSnapshotPending, !isInstalling, writing == nil, !isCarryingOut, !group.needsFlush, output.isEmpty,
-            !hasEnded, isLost || hasRoom || node.store.space.mayCopy(neededBytes)
-        else { return }
+        let isSnapshotUnderWay = isSnapshotPending || isInstalling || writing != nil
+        guard !isSnapshotUnderWay, !hasEnded else { return }
+        let hasPendingOutput = isCarryingOut || group.needsFlush || !output.isEmpty
+        guard !hasPendingOutput else { return }
+        // A lost member writes only one small record, so it needs no room.
+        guard isLost || hasRoom || node.store.space.mayCopy(neededBytes) else { return }
         let floor = node.store.openSegment()
         guard !isLost else {
             journalLoss()
             return self.floor = floor
         }
-        let index = group.appliedIndex
+        let appliedIndex = group.appliedIndex
         node.store.appendRecords { journal in
-            let rest = (index + 1..<max(group.lastPosition.index, index) + 1).compactMap { group.entry(at: $0) }
+            let endIndex = max(group.lastPosition.index, appliedIndex) + 1
+            let unappliedEntries = (appliedIndex + 1..<endIndex).compactMap { group.entry(at: $0) }
             RaftRecord.append(
                 group: group.id, of: group.member.incarnation > 0 ? group.member : nil, othersLostFlag,
-                hardState: group.hardState, firstIndex: index + 1, rest, to: &journal)
+                hardState: group.hardState, firstIndex: appliedIndex + 1, unappliedEntries, to: &journal)
         }
-        guard index > 0, let term = group.term(at: index), let machine else { return self.floor = floor }
+        // If nothing has been applied yet, the record above is the whole state.
+        guard appliedIndex > 0, let term = group.term(at: appliedIndex), let machine else { return self.floor = floor }
         writing = SnapshotWriting(
             mark: SnapshotMark(
-                position: LogPosition(index: index, term: term), membership: group.membership(at: index)),
-            slices: machine.snapshot(at: index), floor: floor)
-        // Stop applying entries, because all slices must show the state at `index`, even those written in later ticks.
+                position: LogPosition(index: appliedIndex, term: term), membership: group.membership(at: appliedIndex)),
+            slices: machine.snapshot(at: appliedIndex), floor: floor)
+        // Stop applying entries, because all slices must show the state at `appliedIndex`, even those written in
+        // later ticks.
         group.setApplyingHeld(true)
         continueSnapshot()
         // An idle group has no alarm, so nothing else would ask for the next slice.
@@ -106,24 +114,24 @@ extension RaftReplica {
     /// keep the disk busy all the time, and this group applies nothing until the last slice is written. So the snapshot
     /// continues on a busy disk too, but with fewer bytes in flight.
     func continueSnapshot() {
-        guard var slice = writing else { return }
-        if slice.end <= node.store.journal.durable { slice.durable = slice.journaled }
+        guard var progress = writing else { return }
+        if progress.end <= node.store.journal.durable { progress.durable = progress.journaled }
         let maxPendingBytes = node.store.isBusy ? Limits.busySnapshotPendingBytes : Limits.rewritingPendingBytes
-        guard slice.journaled - slice.durable < maxPendingBytes else { return }
-        // Make `slice` the only owner of the bytes, so that appending to them does not trigger a copy.
+        guard progress.journaled - progress.durable < maxPendingBytes else { return }
+        // Make `progress` the only owner of the bytes, so that appending to them does not trigger a copy.
         writing = nil
-        let isWhole = slice.slices(&slice.bytes, max(1, node.configuration.snapshotSliceBytes))
+        let isWhole = progress.slices(&progress.bytes, max(1, node.configuration.snapshotSliceBytes))
         node.store.appendRecords {
             RaftRecord.append(
-                group: group.id, slice.mark, slice.bytes, from: &slice.journaled, isWhole: isWhole, to: &$0)
+                group: group.id, progress.mark, progress.bytes, from: &progress.journaled, isWhole: isWhole, to: &$0)
         }
-        slice.end = node.store.journal.appended
-        guard isWhole else { return writing = slice }
-        machine?.snapshotWritten(slice.bytes)
+        progress.end = node.store.journal.appended
+        guard isWhole else { return writing = progress }
+        machine?.snapshotWritten(progress.bytes)
         group.setApplyingHeld(false)
-        floor = slice.floor
+        floor = progress.floor
         isSnapshotPending = true
-        node.store.whenDurable(.raft(self, .taken(index: slice.mark.position.index, bytes: slice.bytes)))
+        node.store.whenDurable(.raft(self, .taken(index: progress.mark.position.index, bytes: progress.bytes)))
         wake()
     }
 

@@ -55,13 +55,13 @@ final class RaftReplica {
     var group: RaftGroup
     var output = RaftOutput()
     /// The buffer that `carryOut` swaps with `output`, so that both allocations are reused.
-    private var spare = RaftOutput()
+    private var spareOutput = RaftOutput()
     /// Whether `carryOut` is running. No snapshot may start meanwhile, because the machine is between two log indexes.
     private(set) var isCarryingOut = false
     /// The ticket (a write's sequence number) of the last write that the journal has synced, and the last such ticket
     /// that was reported to the group.
-    private var persisted: UInt64 = 0
-    private var reported: UInt64 = 0
+    private var persistedTicket: UInt64 = 0
+    private var reportedTicket: UInt64 = 0
     /// Durable snapshots, oldest first. The last one is current, but a follower may still need an earlier one.
     var snapshots: [(index: UInt64, bytes: [UInt8])] = []
     /// Whether a snapshot that this node has taken is waiting to become durable.
@@ -93,6 +93,7 @@ final class RaftReplica {
         self.node = node
         self.machine = machine
         self.floor = floor
+        // The large odd multipliers give each group and each node its own sequence of random numbers.
         group = RaftGroup(
             id: id, member: member, stored: stored, upNodes: node.replicas.upNodes,
             seed: node.configuration.seed &+ id &* 0x9E37_79B9_7F4A_7C15 &+ UInt64(member.node) &* 0x9E37_79B9
@@ -178,35 +179,45 @@ final class RaftReplica {
     func promoteLearners() {
         let membership = group.membership
         for learner in membership.learners {
-            let lost = (membership.voters + membership.learners).first { $0.node == learner.node && $0 < learner }
-            // A refused change is tried again at the next event.
-            if (try? change(lost.map { .remove($0) } ?? .promote(learner))) != nil { return }
+            let allMembers = membership.voters + membership.learners
+            // The member that a learner replaces is on the same node, and has a lower incarnation.
+            let lostMember = allMembers.first { $0.node == learner.node && $0 < learner }
+            let nextChange: MembershipChange = if let lostMember { .remove(lostMember) } else { .promote(learner) }
+            do throws(RaftRefusal) {
+                try change(nextChange)
+                // Only one membership change may be in progress at a time.
+                return
+            } catch {
+                // Try the next learner. The refused change is tried again at the next flush.
+                continue
+            }
         }
     }
 
     /// On the leader, adds a replacement for a lost member, with the incarnation that the member's node has asked for.
     /// The new member starts as a learner, so that it has no vote before it has caught up.
-    func replace(_ lost: MemberID, by incarnation: UInt64) {
+    func replace(_ lostMember: MemberID, by incarnation: UInt64) {
         let members = group.membership.voters + group.membership.learners
-        guard isLeader, members.contains(lost), lost.incarnation < incarnation,
-            !members.contains(where: { $0.node == lost.node && lost < $0 })
-        else { return }
+        guard isLeader, members.contains(lostMember), lostMember.incarnation < incarnation else { return }
+        let isAlreadyReplaced = members.contains { $0.node == lostMember.node && lostMember < $0 }
+        guard !isAlreadyReplaced else { return }
         // If this is refused now, the node asks again.
-        try? change(.addLearner(MemberID(node: lost.node, incarnation: incarnation)))
+        try? change(.addLearner(MemberID(node: lostMember.node, incarnation: incarnation)))
     }
 
     /// Notes that the writes up to `ticket` are durable. The group is told in the next tick.
     func isDurable(_ ticket: UInt64) {
-        persisted = max(persisted, ticket)
+        persistedTicket = max(persistedTicket, ticket)
         wake()
     }
 
     /// When a tick is due even if nothing happens, in nanoseconds.
     var nextDeadline: UInt64? {
-        if persisted > reported || group.needsFlush || !output.isEmpty { return 0 }
+        let hasWorkNow = persistedTicket > reportedTicket || group.needsFlush || !output.isEmpty
+        if hasWorkNow { return 0 }
         if writing != nil { return node.now.nanoseconds + Limits.snapshotPauseNanoseconds }
-        guard let own = machine?.nextDeadline else { return group.nextDeadline }
-        return min(own, group.nextDeadline ?? own)
+        guard let machineDeadline = machine?.nextDeadline else { return group.nextDeadline }
+        return min(machineDeadline, group.nextDeadline ?? machineDeadline)
     }
 
     // MARK: Ticks
@@ -215,9 +226,9 @@ final class RaftReplica {
     func advance() {
         guard let machine else { return }
         let now = node.now.nanoseconds
-        if persisted > reported {
-            reported = persisted
-            group.persisted(persisted, now: now, into: &output)
+        if persistedTicket > reportedTicket {
+            reportedTicket = persistedTicket
+            group.persisted(persistedTicket, now: now, into: &output)
         }
         if let due = group.nextDeadline, due <= now { group.tick(now: now, into: &output) }
         // A flush produces a limited amount of output, and the results may need another flush. The rest waits for the
@@ -237,16 +248,16 @@ final class RaftReplica {
         isCarryingOut = true
         defer { isCarryingOut = false }
         // The calls below may produce new output, so work on the swapped-out buffer while `output` collects that.
-        swap(&output, &spare)
-        for write in spare.writes { journal(write, spare.entries(of: write)) }
-        for message in spare.messages { node.cluster?.send(message) }
-        for request in spare.snapshotReads { supply(request) }
-        for piece in spare.snapshotPieces { receive(piece) }
-        for apply in spare.applies {
-            for entry in spare.entries(of: apply) { machine.apply(entry) }
+        swap(&output, &spareOutput)
+        for write in spareOutput.writes { journal(write, spareOutput.entries(of: write)) }
+        for message in spareOutput.messages { node.cluster?.send(message) }
+        for request in spareOutput.snapshotReads { supply(request) }
+        for piece in spareOutput.snapshotPieces { receive(piece) }
+        for apply in spareOutput.applies {
+            for entry in spareOutput.entries(of: apply) { machine.apply(entry) }
         }
-        if !spare.applies.isEmpty { machine.applied() }
-        for notice in spare.notices {
+        if !spareOutput.applies.isEmpty { machine.applied() }
+        for notice in spareOutput.notices {
             switch notice.kind {
             case .leader: machine.leaderChanged()
             case .membership: machine.membershipChanged()
@@ -254,6 +265,6 @@ final class RaftReplica {
             case .transferAborted: break
             }
         }
-        spare.removeAll()
+        spareOutput.removeAll()
     }
 }

@@ -88,21 +88,22 @@ final class Replicas {
             wake(replica)
         }
         guard !awake.isEmpty else { return }
-        let turn = awake
+        let dueReplicas = awake
         awake.removeAll(keepingCapacity: true)
-        for replica in turn {
+        for replica in dueReplicas {
             replica.isAwake = false
             guard !replica.hasEnded, !replica.isLost else { continue }
             replica.advance()
-            watch(replica)
+            setAlarm(for: replica)
         }
     }
 
-    private func watch(_ replica: RaftReplica) {
+    private func setAlarm(for replica: RaftReplica) {
         guard !replica.hasEnded, !replica.isLost, let deadline = replica.nextDeadline else { return }
+        // A deadline of 0 means that the replica has more work right now.
         if deadline == 0 { return wake(replica) }
         // An earlier alarm is enough: when it fires, the deadline is checked again.
-        if let next = replica.alarms.last, next <= deadline { return }
+        if let earliestAlarm = replica.alarms.last, earliestAlarm <= deadline { return }
         replica.alarms.append(deadline)
         alarms.insert(Alarm(deadline: deadline, group: replica.group.id))
     }
@@ -118,13 +119,13 @@ final class Replicas {
     /// Snapshots the groups that still have records in `segment` or earlier, so that those segments can be removed.
     /// Does nothing unless the snapshots are far smaller than `bytes`, the space that would be freed.
     func rewrite(through segment: UInt64, freeing bytes: Int) {
-        let old = all.filter { $0.floor <= segment }
-        let totalBytes = old.reduce(0) { $0 + $1.neededBytes }
-        guard let node = old.first?.node, bytes > totalBytes * Limits.snapshotGain else { return }
+        let blockingReplicas = all.filter { $0.floor <= segment }
+        let totalBytes = blockingReplicas.reduce(0) { $0 + $1.neededBytes }
+        guard let node = blockingReplicas.first?.node, bytes > totalBytes * Limits.snapshotGain else { return }
         // Small snapshots are written even on a nearly full disk, which would otherwise stay full.
         let areSmall = totalBytes < node.configuration.segmentBytes / 4
         var availableBytes = areSmall ? Int.max : node.store.space.roomForCopies
-        for replica in old {
+        for replica in blockingReplicas {
             let size = replica.neededBytes
             guard size < availableBytes else { continue }
             availableBytes -= size

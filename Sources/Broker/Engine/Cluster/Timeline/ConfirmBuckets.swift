@@ -18,8 +18,8 @@ struct ConfirmBuckets {
         }
         // Clear the slots that are reused for the buckets since the last call.
         if bucket > newest {
-            let passed = min(bucket - newest, UInt64(Self.count))
-            for place in bucket - passed + 1...bucket { counts[Int(place % UInt64(Self.count))] = 0 }
+            let staleCount = min(bucket - newest, UInt64(Self.count))
+            for staleBucket in bucket - staleCount + 1...bucket { counts[Int(staleBucket % UInt64(Self.count))] = 0 }
             newest = bucket
         }
         counts[Int(bucket % UInt64(Self.count))] += UInt32(clamping: count)
@@ -30,11 +30,12 @@ struct ConfirmBuckets {
 
     /// The counts of all buckets from that of `start` to that of `end`.
     func counts(from start: Instant, to end: Instant) -> [Int] {
-        let first = start.nanoseconds / Self.width
-        let last = end.nanoseconds / Self.width
-        guard first <= last else { return [] }
-        return (first...last).map { bucket in
-            guard !counts.isEmpty, bucket <= newest, bucket + UInt64(Self.count) > newest else { return 0 }
+        let firstBucket = start.nanoseconds / Self.width
+        let lastBucket = end.nanoseconds / Self.width
+        guard firstBucket <= lastBucket else { return [] }
+        return (firstBucket...lastBucket).map { bucket in
+            let isInRing = bucket <= newest && bucket + UInt64(Self.count) > newest
+            guard !counts.isEmpty, isInRing else { return 0 }
             return Int(counts[Int(bucket % UInt64(Self.count))])
         }
     }

@@ -78,8 +78,10 @@ package final class TimelineRecorder {
             }
             let position = node.store.journal.appended
             // Publishes of one batch are confirmed together.
-            if let last = waiting.indices.last, waiting[last].watch == place, waiting[last].position >= position {
-                waiting[last].count += 1
+            if let lastIndex = waiting.indices.last, waiting[lastIndex].watch == place,
+                waiting[lastIndex].position >= position
+            {
+                waiting[lastIndex].count += 1
             } else {
                 waiting.append(Waiting(position: position, watch: place, count: 1))
             }
@@ -92,16 +94,16 @@ package final class TimelineRecorder {
         // The publish of another node's client is recorded by that node.
         guard !channel.connection.isRelay else { return }
         let node = queue.node
-        published(
-            to: [queue], node.store.journal.appended > node.store.journal.durable ? .mustBeDurable : .settled, in: node)
+        let isDiskPending = node.store.journal.appended > node.store.journal.durable
+        published(to: [queue], isDiskPending ? .mustBeDurable : .settled, in: node)
     }
 
     /// Counts the confirms of the publishes that waited for the journal to be durable up to `position`.
     func becameDurable(_ position: JournalPosition, at now: Instant) {
         guard !waiting.isEmpty else { return }
-        let count = waiting.firstIndex { $0.position > position } ?? waiting.count
-        for entry in waiting[..<count] { watches[entry.watch].confirms.add(entry.count, at: now) }
-        waiting.removeFirst(count)
+        let durableCount = waiting.firstIndex { $0.position > position } ?? waiting.count
+        for entry in waiting[..<durableCount] { watches[entry.watch].confirms.add(entry.count, at: now) }
+        waiting.removeFirst(durableCount)
     }
 
     /// Records a change of the metadata leader. A nil `name` means that there is no leader. Only the new leader records
@@ -111,9 +113,9 @@ package final class TimelineRecorder {
             guard leader?.name != name || leader?.term != term else { return }
             leader = (name, term)
             if isSelf { note(.leaderElected, name, term, now) }
-        } else if let lost = leader {
+        } else if let lostLeader = leader {
             leader = nil
-            note(.leaderLost, lost.name, lost.term, now)
+            note(.leaderLost, lostLeader.name, lostLeader.term, now)
         }
     }
 
@@ -131,7 +133,7 @@ package final class TimelineRecorder {
     ) {
         guard let place = watches.firstIndex(where: { $0.number == number }) else { return }
         let id = watches[place].id
-        let before = watches[place].leader
+        let previousLeader = watches[place].leader
         watches[place].leader = name
         if let name {
             guard isSelf else { return }
@@ -139,10 +141,10 @@ package final class TimelineRecorder {
                 ClusterTimeline.Event(
                     at: now.milliseconds, kind: .leaderElected, node: name, vhost: id.vhost, queue: id.name,
                     term: Int(clamping: term)))
-        } else if let before {
+        } else if let previousLeader {
             note(
                 ClusterTimeline.Event(
-                    at: now.milliseconds, kind: .leaderLost, node: before, vhost: id.vhost, queue: id.name),
+                    at: now.milliseconds, kind: .leaderLost, node: previousLeader, vhost: id.vhost, queue: id.name),
                 waiting: waiting())
         }
     }
@@ -167,16 +169,16 @@ package final class TimelineRecorder {
 
     /// Watches these queues and no others; `node` knows which of them are declared.
     package func watch(_ ids: [QueueID], in node: Node?) {
-        var kept: [Watch] = []
+        var newWatches: [Watch] = []
         for id in ids.prefix(ClusterTimeline.watchedMax) {
             var watch = watches.first { $0.id == id } ?? Watch(id: id)
             watch.number = node?.topology.virtualHosts[id.vhost]?.queuesByName[id.name]?.id
             watch.leader = watch.number.flatMap { node?.quorum.member($0)?.leader }.flatMap { node?.nodeName($0) }
-            kept.append(watch)
+            newWatches.append(watch)
         }
-        watches = kept
+        watches = newWatches
         waiting = []
-        isWatching = !kept.isEmpty
+        isWatching = !newWatches.isEmpty
     }
 
     /// The events from `start` to `now`, and the confirms of each watched queue in buckets over the same time.
@@ -216,8 +218,10 @@ extension MetadataGroup {
     /// Puts a change of the leader on the timeline.
     func record(_ leader: MemberID?, term: UInt64) {
         if leader?.node == configuration.node { node.report(.leadsMetadata) }
-        let name = leader.flatMap { member in
-            configuration.names.indices.contains(Int(member.node) - 1) ? configuration.names[Int(member.node) - 1] : nil
+        let name = leader.flatMap { member -> String? in
+            // Node numbers start at 1.
+            let index = Int(member.node) - 1
+            return configuration.names.indices.contains(index) ? configuration.names[index] : nil
         }
         configuration.recorder?.metadataLeader(
             name, isSelf: leader?.node == configuration.node, term: term, at: node.now)

@@ -36,27 +36,27 @@ struct MessageCounters {
 
 /// The last two samples of counters, for the rates that RabbitMQ shows beside every counter.
 struct CounterSamples<Counters> {
-    private var before: Counters
+    private var previousSample: Counters
     private var last: Counters
     /// Time between the two samples; 0 before there are two.
     private(set) var seconds = 0.0
-    private var lastAt: Instant?
+    private var lastSampledAt: Instant?
 
     init(_ zero: Counters) {
-        before = zero
+        previousSample = zero
         last = zero
     }
 
     mutating func record(_ counters: Counters, at now: Instant) {
-        if let lastAt { seconds = Double(now.nanoseconds &- lastAt.nanoseconds) / 1e9 }
-        before = last
+        if let lastSampledAt { seconds = Double(now.nanoseconds &- lastSampledAt.nanoseconds) / 1e9 }
+        previousSample = last
         last = counters
-        lastAt = now
+        lastSampledAt = now
     }
 
     /// A counter's present value with its growth per second between the two samples; no rate before there are two.
     func measured(_ value: UInt64, _ field: (Counters) -> UInt64) -> Measured {
-        let rate = seconds > 0 ? Double(field(last) &- field(before)) / seconds : nil
+        let rate = seconds > 0 ? Double(field(last) &- field(previousSample)) / seconds : nil
         return Measured(Int(clamping: value), rate: rate)
     }
 }
@@ -64,21 +64,21 @@ struct CounterSamples<Counters> {
 extension CounterSamples<MessageCounters> {
     /// RabbitMQ's `message_stats`. `withPublisher` adds confirms and unroutable messages, which channels and nodes
     /// count but queues do not.
-    func stats(_ now: MessageCounters, withPublisher: Bool) -> MessageStats {
+    func stats(_ counters: MessageCounters, withPublisher: Bool) -> MessageStats {
         var stats = MessageStats()
-        stats.publish = measured(now.publish, \.publish)
-        stats.deliver = measured(now.deliver, \.deliver)
-        stats.deliverNoAck = measured(now.deliverNoAck, \.deliverNoAck)
-        stats.get = measured(now.get, \.get)
-        stats.getNoAck = measured(now.getNoAck, \.getNoAck)
-        stats.getEmpty = measured(now.getEmpty, \.getEmpty)
-        stats.deliverGet = measured(now.deliverGet, \.deliverGet)
-        stats.ack = measured(now.ack, \.ack)
-        stats.redeliver = measured(now.redeliver, \.redeliver)
+        stats.publish = measured(counters.publish, \.publish)
+        stats.deliver = measured(counters.deliver, \.deliver)
+        stats.deliverNoAck = measured(counters.deliverNoAck, \.deliverNoAck)
+        stats.get = measured(counters.get, \.get)
+        stats.getNoAck = measured(counters.getNoAck, \.getNoAck)
+        stats.getEmpty = measured(counters.getEmpty, \.getEmpty)
+        stats.deliverGet = measured(counters.deliverGet, \.deliverGet)
+        stats.ack = measured(counters.ack, \.ack)
+        stats.redeliver = measured(counters.redeliver, \.redeliver)
         guard withPublisher else { return stats }
-        stats.confirm = measured(now.confirm, \.confirm)
-        stats.returnUnroutable = measured(now.returnUnroutable, \.returnUnroutable)
-        stats.dropUnroutable = measured(now.dropUnroutable, \.dropUnroutable)
+        stats.confirm = measured(counters.confirm, \.confirm)
+        stats.returnUnroutable = measured(counters.returnUnroutable, \.returnUnroutable)
+        stats.dropUnroutable = measured(counters.dropUnroutable, \.dropUnroutable)
         return stats
     }
 }

@@ -156,8 +156,8 @@ extension Node {
         let queue: Queue = consumer.queue
         guard queue.settings.hasSingleActiveConsumer else { return true }
         if let classic = queue.classic { return classic.rotation.single === consumer }
-        guard let single = queue.quorum?.member?.machine.succession.first else { return nil }
-        return single.node == number && single.id == consumer.subscription
+        guard let activeConsumer = queue.quorum?.member?.machine.succession.first else { return nil }
+        return activeConsumer.node == number && activeConsumer.id == consumer.subscription
     }
 
     private func details(of channel: Channel) -> ChannelDetails {
@@ -230,11 +230,11 @@ extension Node {
         info.consumerCount = channel.consumers.count
         info.prefetchCount = channel.prefetch
         info.globalPrefetchCount = channel.channelPrefetch
-        let uncommitted = channel.transaction?.settlements.count ?? 0
-        info.messagesUnacknowledged = channel.unacked.count - uncommitted
+        let uncommittedAcks = channel.transaction?.settlements.count ?? 0
+        info.messagesUnacknowledged = channel.unacked.count - uncommittedAcks
         info.messagesUnconfirmed = channel.confirms.unconfirmed
         info.messagesUncommitted = channel.transaction?.publishes.count ?? 0
-        info.acksUncommitted = uncommitted
+        info.acksUncommitted = uncommittedAcks
         info.messageStats = channel.samples.stats(channel.counters, withPublisher: true)
         info.connectionDetails = details(of: channel)
         // In RabbitMQ's `connection_details`, `name` is the connection's name, not the channel's.

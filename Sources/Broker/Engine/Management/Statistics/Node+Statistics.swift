@@ -65,14 +65,14 @@ extension Node {
 
     /// Fills in the node's totals, including the counts of the channels and exchanges that still exist.
     func addTotals(to figures: inout NodeFigures) {
-        var withConfirm: UInt64 = 0
+        var publishedWithConfirm: UInt64 = 0
         for connection in clientConnections {
             for channel in connection.sortedChannels where channel.phase != .ended {
-                withConfirm &+= channel.confirms.lastPublished
+                publishedWithConfirm &+= channel.confirms.lastPublished
                 if channel.counters.publish > 0 { figures.publishers += 1 }
             }
         }
         let routed = topology.sortedVirtualHosts.reduce(0 as UInt64) { $0 &+ $1.routed }
-        statistics.addTotals(to: &figures, publishedWithConfirm: withConfirm, routed: routed)
+        statistics.addTotals(to: &figures, publishedWithConfirm: publishedWithConfirm, routed: routed)
     }
 }

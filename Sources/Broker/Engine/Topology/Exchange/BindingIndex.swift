@@ -40,9 +40,9 @@ final class DirectIndex {
     func insert(_ number: UInt64, key: [UInt8]) { numbers[key, default: []].append(number) }
 
     func remove(_ number: UInt64, key: [UInt8]) {
-        guard var known = numbers[key] else { return }
-        known.remove(ascending: number)
-        numbers[key] = known.isEmpty ? nil : known
+        guard var keyNumbers = numbers[key] else { return }
+        keyNumbers.remove(ascending: number)
+        numbers[key] = keyNumbers.isEmpty ? nil : keyNumbers
     }
 
     /// The bindings with this key, oldest first.
@@ -60,12 +60,12 @@ extension [UInt64] {
 extension Array {
     /// The index of the first element that satisfies the condition, or `count` if none does. This is a binary search,
     /// so all later elements must satisfy the condition too.
-    func firstPlace(where isBehind: (Element) -> Bool) -> Int {
+    func firstPlace(where condition: (Element) -> Bool) -> Int {
         var low = 0
         var high = count
         while low < high {
             let middle = (low + high) / 2
-            if isBehind(self[middle]) { high = middle } else { low = middle + 1 }
+            if condition(self[middle]) { high = middle } else { low = middle + 1 }
         }
         return low
     }

@@ -72,7 +72,7 @@ final class TopicTrie {
     /// The cached states, keyed by the sorted ids of their branches.
     private var states: [[Int]: State] = [:]
     private var start: State?
-    private var remembered = 0
+    private var cachedBranchCount = 0
     private var searches = 0
 
     deinit { forgetStates() }
@@ -82,7 +82,8 @@ final class TopicTrie {
         var branch = root
         for word in Self.words(pattern) {
             let wordNumber = self.number(of: word) ?? lastWord + 1
-            if wordNumber > 0 { words[word, default: (wordNumber, 0)].count += 1 }
+            let isLiteralWord = wordNumber > 0
+            if isLiteralWord { words[word, default: (wordNumber, 0)].count += 1 }
             lastWord = max(lastWord, wordNumber)
             if let next = branch[wordNumber] {
                 branch = next
@@ -101,15 +102,16 @@ final class TopicTrie {
         var path: [(parent: Branch, word: Int)] = []
         var branch = root
         for word in Self.words(pattern) {
-            guard let known = self.number(of: word), let next = branch[known] else { return }
-            path.append((branch, known))
+            guard let wordNumber = self.number(of: word), let next = branch[wordNumber] else { return }
+            path.append((branch, wordNumber))
             branch = next
         }
         for word in Self.words(pattern) {
-            guard let known = words[word] else { continue }
-            words[word] = known.count > 1 ? (known.number, known.count - 1) : nil
+            guard let usage = words[word] else { continue }
+            words[word] = usage.count > 1 ? (usage.number, usage.count - 1) : nil
         }
         branch.numbers.remove(ascending: number)
+        // Prune the branches that no pattern needs any more, from the leaf upwards.
         while branch.isUnused, let (parent, word) = path.popLast() {
             parent[word] = nil
             branch = parent
@@ -147,31 +149,31 @@ final class TopicTrie {
         for state in states.values { state.next = [:] }  // order-free: each by itself
         states.removeAll()
         start = nil
-        remembered = 0
+        cachedBranchCount = 0
     }
 
     /// The state for these branches plus the `#` branches directly below them, because `#` also matches zero words.
     private func state(of branches: [Branch]) -> State {
-        var reached: [Branch] = []
-        reached.reserveCapacity(2 * branches.count)
+        var reachedBranches: [Branch] = []
+        reachedBranches.reserveCapacity(2 * branches.count)
         searches += 1
         for branch in branches {
             var next: Branch? = branch
             while let branch = next, branch.lastSearch != searches {
                 branch.lastSearch = searches
-                reached.append(branch)
+                reachedBranches.append(branch)
                 next = branch.anyWords
             }
         }
-        var ids = reached.map(\.id)
+        var ids = reachedBranches.map(\.id)
         ids.sort()
-        if let known = states[ids] { return known }
-        remembered += ids.count + 1
-        if remembered > Self.maxRemembered {
+        if let cachedState = states[ids] { return cachedState }
+        cachedBranchCount += ids.count + 1
+        if cachedBranchCount > Self.maxRemembered {
             forgetStates()
-            remembered = ids.count + 1
+            cachedBranchCount = ids.count + 1
         }
-        let state = State(reached)
+        let state = State(reachedBranches)
         states[ids] = state
         return state
     }
@@ -179,14 +181,14 @@ final class TopicTrie {
     /// The branches that one more word leads to. A `#` branch stays in the result, because it can match any number of
     /// words.
     private static func branches(after word: Int, from branches: [Branch]) -> [Branch] {
-        var reached: [Branch] = []
-        reached.reserveCapacity(2 * branches.count)
+        var reachedBranches: [Branch] = []
+        reachedBranches.reserveCapacity(2 * branches.count)
         for branch in branches {
-            if branch.takesAll { reached.append(branch) }
-            if let next = branch.children[word] { reached.append(next) }
-            if let next = branch.anyWord { reached.append(next) }
+            if branch.takesAll { reachedBranches.append(branch) }
+            if let next = branch.children[word] { reachedBranches.append(next) }
+            if let next = branch.anyWord { reachedBranches.append(next) }
         }
-        return reached
+        return reachedBranches
     }
 
     /// The words between the dots; an empty key has none.
