@@ -23,11 +23,11 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
     private var unparsed: ByteBuffer?
     /// Whether the connection left bytes in `unparsed` because it did not want to read. `isReading` cannot show this,
     /// because the connection may want to read again before `update` asks it.
-    private var hasStopped = false
+    private var hasBytesLeftByPause = false
     private var isReading = true
     private var isClosing = false
     /// Whether the close after `lastFlushTimeout` has been scheduled.
-    private var hasLastDeadline = false
+    private var isForcedCloseScheduled = false
     private var pacing = ReadPacing()
     /// Whether the socket is being left unread for a moment, as `pacing` has decided.
     private var isPausing = false
@@ -84,24 +84,24 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         var bytes = unwrapInboundIn(data)
-        if var kept = unparsed {
+        if var earlierBytes = unparsed {
             unparsed = nil
-            kept.writeBuffer(&bytes)
-            bytes = kept
+            earlierBytes.writeBuffer(&bytes)
+            bytes = earlierBytes
         }
         consume(bytes)
     }
 
     private func consume(_ bytes: consuming ByteBuffer) {
         guard let connection, let node = driver.node else { return }
-        let used = bytes.withUnsafeReadableBytes { node.receive($0, on: connection, now: driver.now) }
-        guard used < bytes.readableBytes else { return }
-        bytes.moveReaderIndex(forwardBy: used)
+        let parsedCount = bytes.withUnsafeReadableBytes { node.receive($0, on: connection, now: driver.now) }
+        guard parsedCount < bytes.readableBytes else { return }
+        bytes.moveReaderIndex(forwardBy: parsedCount)
         // Copied, so that a part of a frame does not keep a whole receive buffer in memory.
         var rest = ByteBufferAllocator().buffer(capacity: bytes.readableBytes)
         rest.writeBuffer(&bytes)
         unparsed = rest
-        hasStopped = !connection.wantsReading
+        hasBytesLeftByPause = !connection.wantsReading
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
@@ -148,28 +148,33 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
 
     func update(_ connection: Connection) {
         guard let context, !isClosing else { return }
-        if connection.isFinished {
-            let box = NIOLoopBound(context, eventLoop: context.eventLoop)
-            if !hasLastDeadline {
-                hasLastDeadline = true
-                // Closes even if the client never reads the last bytes, or never hangs up.
-                context.eventLoop.scheduleTask(in: Self.lastFlushTimeout) { box.value.close(promise: nil) }
-            }
-            isClosing = !connection.awaitsHangUp
-            sendAll(connection, context)
-            guard isClosing else { return setReading(true, context) }
-            context.writeAndFlush(wrapOutboundOut(ByteBuffer())).whenComplete { _ in
-                box.value.close(promise: nil)
-            }
-            return
-        }
+        if connection.isFinished { return finish(connection, context) }
         if context.channel.isWritable { sendAll(connection, context) }
-        var unsent = 0
+        var outboundBytes = 0
         connection.withOutbound {
-            unsent = $0.count
-            return false
+            outboundBytes = $0.count
+            return false  // The bytes were only counted, so the connection keeps them.
         }
-        setReading(connection.wantsReading && !isPausing && unsent < Self.maxUnreadBytes, context)
+        let clientKeepsUp = outboundBytes < Self.maxUnreadBytes
+        setReading(connection.wantsReading && !isPausing && clientKeepsUp, context)
+    }
+
+    /// Sends the last bytes of a finished connection and closes the socket, unless the connection waits for the client
+    /// to hang up first.
+    private func finish(_ connection: Connection, _ context: ChannelHandlerContext) {
+        let boundContext = NIOLoopBound(context, eventLoop: context.eventLoop)
+        if !isForcedCloseScheduled {
+            isForcedCloseScheduled = true
+            // Closes even if the client never reads the last bytes, or never hangs up.
+            context.eventLoop.scheduleTask(in: Self.lastFlushTimeout) { boundContext.value.close(promise: nil) }
+        }
+        isClosing = !connection.awaitsHangUp
+        sendAll(connection, context)
+        guard isClosing else { return setReading(true, context) }
+        // The empty write completes once all earlier bytes have been sent.
+        context.writeAndFlush(wrapOutboundOut(ByteBuffer())).whenComplete { _ in
+            boundContext.value.close(promise: nil)
+        }
     }
 
     private func sendAll(_ connection: Connection, _ context: ChannelHandlerContext) {
@@ -177,7 +182,7 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
         connection.withOutbound { bytes in
             buffer = context.channel.allocator.buffer(capacity: bytes.count)
             buffer.writeBytes(bytes)
-            return true
+            return true  // The bytes were taken, so the connection drops them.
         }
         // Written after `withOutbound` has returned: writing may call back, and the callback may add outbound bytes.
         guard buffer.readableBytes > 0 else { return }
@@ -192,25 +197,25 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
         return bytes
     }
 
-    private func setReading(_ wanted: Bool, _ context: ChannelHandlerContext) {
-        if wanted != isReading {
-            isReading = wanted
+    private func setReading(_ shouldRead: Bool, _ context: ChannelHandlerContext) {
+        if shouldRead != isReading {
+            isReading = shouldRead
             // Fails only on a channel that is closed already.
-            try? context.channel.syncOptions?.setOption(.autoRead, value: wanted)
+            try? context.channel.syncOptions?.setOption(.autoRead, value: shouldRead)
         }
         // If reading resumes, parse the bytes left over from the pause, because no new read may come to trigger that.
-        guard wanted, hasStopped else { return }
-        hasStopped = false
+        guard shouldRead, hasBytesLeftByPause else { return }
+        hasBytesLeftByPause = false
         guard unparsed != nil else { return }
-        let loop = NIOLoopBound(self, eventLoop: context.eventLoop)
-        context.eventLoop.execute { loop.value.consumeKept() }
+        let handler = NIOLoopBound(self, eventLoop: context.eventLoop)
+        context.eventLoop.execute { handler.value.consumeUnparsed() }
     }
 
     /// Parses the bytes in `unparsed`, unless `channelRead` has already done so together with newer ones.
-    private func consumeKept() {
-        guard let kept = unparsed else { return }
+    private func consumeUnparsed() {
+        guard let earlierBytes = unparsed else { return }
         unparsed = nil
-        consume(kept)
+        consume(earlierBytes)
         driver.tick()
     }
 }

@@ -50,8 +50,8 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
     ) throws -> RecoverySummary? {
         eventLoop.preconditionInEventLoop()
         var configuration = configuration
-        let wall = UInt64(Date().timeIntervalSince1970 * 1_000_000_000)
-        configuration.clockOffset = wall - now.nanoseconds
+        let wallClockNanoseconds = UInt64(Date().timeIntervalSince1970 * 1_000_000_000)
+        configuration.clockOffset = wallClockNanoseconds - now.nanoseconds
         var summary: RecoverySummary?
         let node: Node
         if let data {
@@ -67,7 +67,7 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
             configuration.storage = files
             // A cluster node's incarnation (the number of this start) is stored beside its journal. A single node uses
             // the wall clock instead, and corrects the number itself if the clock was set back.
-            if configuration.cluster == nil { configuration.incarnation = wall }
+            if configuration.cluster == nil { configuration.incarnation = wallClockNanoseconds }
             node = Node(configuration, now: now)
             summary = try node.recover(salvages: data.salvages) { visit throws(StorageError) in
                 var recovered = try directory.recover(salvages: data.salvages, progress: progress, visit)
@@ -120,9 +120,9 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
         hasEnded = true
         alarm?.cancel()
         storage?.abandon()
-        let closing = handlers.values
+        let openHandlers = handlers.values
         handlers = [:]
-        for handler in closing { handler.abort() }  // order-free: each by itself
+        for handler in openHandlers { handler.abort() }  // order-free: the connections are independent
         node?.abandon(now: now)
         node = nil
         beforeTick = nil
@@ -151,7 +151,8 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
         let outcome = node.tick(now: begin)
         if meter.longest != nil { meter.tickEnds(at: now) }
         afterTick?(node)
-        if let deadline = outcome.hasMore ? begin : outcome.nextDeadline { setAlarm(deadline) }
+        let nextTick = outcome.hasMore ? begin : outcome.nextDeadline
+        if let nextTick { setAlarm(nextTick) }
     }
 
     func scheduleTick() {

@@ -36,15 +36,17 @@ struct ReadPacing {
             return false
         }
         // Halve the lead once for each half-life that has begun since the last read.
-        lead >>= now / Self.halfLifeNanoseconds - lastRead / Self.halfLifeNanoseconds
+        let halfLives = now / Self.halfLifeNanoseconds - lastRead / Self.halfLifeNanoseconds
+        lead >>= halfLives
         // The last pause gathered too few publishes to be worthwhile, so make the next pause less likely.
         if wasPaused, publishes < Self.minGatheredPublishes { lead -= lead / 4 }
         lead = max(lead, publishes)
         // How many publishes would arrive during a pause, at the current rate.
-        let gathered = publishes * Self.pauseNanoseconds / max(now - lastRead, 1)
+        let publishesPerPause = publishes * Self.pauseNanoseconds / max(now - lastRead, 1)
         lastRead = now
-        let isWorthPausing = publishes < Self.fullReadPublishes && gathered >= Self.minGatheredPublishes
-        wasPaused = isWorthPausing && Self.leadFactor * gathered <= lead
+        let isWorthPausing = publishes < Self.fullReadPublishes && publishesPerPause >= Self.minGatheredPublishes
+        // Pause only a client that runs far enough ahead of the broker's replies.
+        wasPaused = isWorthPausing && Self.leadFactor * publishesPerPause <= lead
         return wasPaused
     }
 }

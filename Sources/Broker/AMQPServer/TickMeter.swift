@@ -7,16 +7,17 @@ struct TickMeter {
     /// The longest tick in nanoseconds. It is nil until `start` is called, because measuring reads a file twice per
     /// tick.
     private(set) var longest: UInt64?
-    private var begun = (at: Instant(nanoseconds: 0), waited: UInt64(0))
+    private var tickStart = (at: Instant(nanoseconds: 0), waited: UInt64(0))
 
     mutating func start() { longest = 0 }
 
-    mutating func tickBegins(at now: Instant) { begun = (now, Self.waitedForProcessor) }
+    mutating func tickBegins(at now: Instant) { tickStart = (now, Self.waitedForProcessor) }
 
     mutating func tickEnds(at now: Instant) {
-        let elapsed = now.nanoseconds - begun.at.nanoseconds
-        let totalWaited = max(Self.waitedForProcessor, begun.waited)
-        longest = max(longest ?? 0, elapsed - min(elapsed, totalWaited - begun.waited))
+        let elapsed = now.nanoseconds - tickStart.at.nanoseconds
+        let totalWaited = max(Self.waitedForProcessor, tickStart.waited)
+        let waitedDuringTick = min(elapsed, totalWaited - tickStart.waited)
+        longest = max(longest ?? 0, elapsed - waitedDuringTick)
     }
 
     /// The total time that this thread has spent waiting for a processor, in nanoseconds. Linux reports it as the

@@ -3,7 +3,9 @@
 package struct FailedLogins: Sendable {
     private struct Entry {
         var count: Int
-        var last: UInt64
+        var lastFailure: UInt64
+
+        func isRecent(at now: UInt64) -> Bool { lastFailure + FailedLogins.memoryMilliseconds > now }
     }
 
     /// The shortest and the longest delay, in milliseconds. The delay doubles with each failure. Even the longest delay
@@ -14,6 +16,11 @@ package struct FailedLogins: Sendable {
     /// The maximum number of pairs of name and address that are counted separately; the rest share one entry. Attackers
     /// choose the names, so memory needs a limit.
     static let maxEntries = 10_000
+
+    /// The key of the entry that further pairs share once `maxEntries` is reached.
+    private static let overflowKey = 0
+    /// Keeps the doubled delay from overflowing. The longest delay is reached sooner.
+    private static let maxDoublings = 10
 
     /// The key is a hash of address and name, because names may be long.
     private var entries: [Int: Entry] = [:]
@@ -29,12 +36,12 @@ package struct FailedLogins: Sendable {
         hasher.combine(address)
         var key = hasher.finalize()
         if entries[key] == nil, entries.count >= Self.maxEntries {
-            entries = entries.filter { $0.value.last + Self.memoryMilliseconds > now }
-            if entries.count >= Self.maxEntries { key = 0 }
+            entries = entries.filter { $0.value.isRecent(at: now) }
+            if entries.count >= Self.maxEntries { key = Self.overflowKey }
         }
-        let earlierFailures = entries[key].flatMap { $0.last + Self.memoryMilliseconds > now ? $0.count : nil } ?? 0
-        entries[key] = Entry(count: earlierFailures + 1, last: now)
-        return min(
-            Self.delayMilliseconds.lowerBound << UInt64(min(earlierFailures, 10)), Self.delayMilliseconds.upperBound)
+        let earlierFailures = entries[key].flatMap { $0.isRecent(at: now) ? $0.count : nil } ?? 0
+        entries[key] = Entry(count: earlierFailures + 1, lastFailure: now)
+        let doublings = UInt64(min(earlierFailures, Self.maxDoublings))
+        return min(Self.delayMilliseconds.lowerBound << doublings, Self.delayMilliseconds.upperBound)
     }
 }

@@ -5,19 +5,19 @@ internal import WarrenPOSIX
 package enum OpenFiles {
     /// The limit that RabbitMQ recommends for production ("Networking and RabbitMQ": 65,536 for some 50,000
     /// connections).
-    private static let wanted: rlim_t = 65_536
+    private static let recommendedLimit: rlim_t = 65_536
 
     /// Raises the process's limit to what a busy broker needs, as far as the system allows. A limit that is already
     /// higher is not changed.
     package static func raiseLimit() {
         guard var limit = limits else { return }
         #if canImport(Darwin)
-            let most = min(limit.rlim_max, rlim_t(OPEN_MAX))
+            let systemMaximum = min(limit.rlim_max, rlim_t(OPEN_MAX))
         #else
-            let most = limit.rlim_max
+            let systemMaximum = limit.rlim_max
         #endif
-        guard limit.rlim_cur < min(wanted, most) else { return }
-        limit.rlim_cur = min(wanted, most)
+        guard limit.rlim_cur < min(recommendedLimit, systemMaximum) else { return }
+        limit.rlim_cur = min(recommendedLimit, systemMaximum)
         // If the system refuses, the old limit stays, and `hasRoom` uses it.
         _ = setrlimit(kind, &limit)
     }

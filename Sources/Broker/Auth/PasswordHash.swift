@@ -63,11 +63,12 @@ package struct PasswordHash: Hashable, Sendable {
     /// Whether `password` matches `hash`. A nil `hash` stands for an unknown user and never matches. The password is
     /// always hashed and every byte is compared, so that the time taken reveals neither user names nor passwords.
     package static func accepts(_ hash: PasswordHash?, password: some Sequence<UInt8>) -> Bool {
-        let stored = hash?.bytes ?? []
-        let digest = (hash?.algorithm ?? .sha256).digest(of: Array(stored.prefix(saltBytes)) + password)
-        let isWhole = stored.count == saltBytes + digest.count
-        let expected = isWhole ? stored.dropFirst(saltBytes) : digest[...]
-        let differingBits = zip(digest, expected).reduce(0) { $0 | ($1.0 ^ $1.1) }
-        return differingBits == 0 && isWhole
+        let storedBytes = hash?.bytes ?? []
+        let digest = (hash?.algorithm ?? .sha256).digest(of: Array(storedBytes.prefix(saltBytes)) + password)
+        let hasValidLength = storedBytes.count == saltBytes + digest.count
+        // Without a valid hash, the digest is compared with itself, which takes the same time.
+        let expectedDigest = hasValidLength ? storedBytes.dropFirst(saltBytes) : digest[...]
+        let differingBits = zip(digest, expectedDigest).reduce(0) { $0 | ($1.0 ^ $1.1) }
+        return differingBits == 0 && hasValidLength
     }
 }

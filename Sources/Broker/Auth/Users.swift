@@ -20,7 +20,8 @@ package struct Users: Sendable {
     package mutating func add(_ name: String, password: String) {
         fixed.removeAll { $0.name.utf8.elementsEqual(name.utf8) }
         if name == Self.guest { hasGuest = password == Self.guest }
-        if name != Self.guest || !hasGuest { fixed.append((name, PasswordHash(password: password))) }
+        let isDefaultGuest = name == Self.guest && hasGuest
+        if !isDefaultGuest { fixed.append((name, PasswordHash(password: password))) }
     }
 
     /// Whether a user may log in from a client's address. The user guest may only log in from this machine (RabbitMQ,

@@ -41,6 +41,7 @@ extension EmbeddedBroker {
                 return "nodes must be from 1 to \(ClusterOptions.maxNodes), not \(nodes)"
             }
             let ports = [amqpPort, managementPort, tls?.port].compactMap { $0 }
+            // Each further node uses the next port, and the last node's port must not exceed 65,535.
             if let port = ports.first(where: { !(0...65_536 - nodes).contains($0) }) {
                 return "a port must be from 0 to \(65_536 - nodes), not \(port)"
             }

@@ -58,7 +58,7 @@ public struct EmbeddedBroker: Sendable {
     public func connect(
         to node: String? = nil, user: String = "guest", password: String = "guest"
     ) async throws(BrokerError) -> EmbeddedConnection {
-        guard let loop = services.nodes.first(where: { $0.name == node ?? $0.name })?.loop else {
+        guard let loop = services.nodes.first(where: { node == nil || $0.name == node })?.loop else {
             throw .refused(code: 404, text: "NOT_FOUND - no node '\(node ?? "")'")
         }
         return try await EmbeddedConnection.open(on: loop, user: user, password: password)

@@ -73,9 +73,9 @@ struct APIFailure: Error, Hashable {
     /// Removes the name of the reply code, such as "PRECONDITION_FAILED - ", as RabbitMQ does here.
     private static func withoutCode(_ reason: String) -> String {
         let parts = reason.split(separator: " ", maxSplits: 2, omittingEmptySubsequences: false)
-        guard parts.count == 3, parts[1] == "-", parts[0].allSatisfy({ $0.isUppercase || $0 == "_" }) else {
-            return reason
-        }
+        let startsWithCode =
+            parts.count == 3 && parts[1] == "-" && parts[0].allSatisfy { $0.isUppercase || $0 == "_" }
+        guard startsWithCode else { return reason }
         return String(parts[2])
     }
 

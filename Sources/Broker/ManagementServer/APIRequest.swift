@@ -38,13 +38,15 @@ struct APIRequest: Sendable {
         guard isBelowAPI || segments.first == "metrics" else { return nil }
         var pairs: [(name: String, value: String)] = []
         for pair in parts.dropFirst().first?.split(separator: "&") ?? [] {
-            let sides = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-            let value = sides.count > 1 ? String(sides[1]).replacingPlus : ""
-            guard let name = String(sides[0]).percentDecoded, let value = value.percentDecoded else { return nil }
+            let nameAndValue = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            let value = nameAndValue.count > 1 ? String(nameAndValue[1]).replacingPlus : ""
+            guard let name = String(nameAndValue[0]).percentDecoded, let value = value.percentDecoded else {
+                return nil
+            }
             pairs.append((name, value))
         }
         self.path = segments
-        query = Dictionary(pairs) { $1 }
+        query = Dictionary(pairs, uniquingKeysWith: { _, lastValue in lastValue })
         queryPairs = pairs
         self.reason = reason
         self.body = body

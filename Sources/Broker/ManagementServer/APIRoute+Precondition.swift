@@ -26,7 +26,8 @@ extension ManagementAPI {
         case .management, .sight: break
         }
         guard let vhost, !account.sees(contentsOf: vhost) else { return }
-        if need == .sight || need == .monitoring, account.sees(vhost: vhost) { return }
+        let needsOnlyVisibility = need == .sight || need == .monitoring
+        if needsOnlyVisibility, account.sees(vhost: vhost) { return }
         guard try await has(vhost: vhost) else { throw APIFailure.notFound }
         throw need == .policymaker ? APIFailure.notYours : .refused("User not authorised to access virtual host")
     }

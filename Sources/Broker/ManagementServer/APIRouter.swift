@@ -15,9 +15,11 @@ struct APIRouter: Sendable {
         let router = Router(context: APIContext.self)
         for (path, routes) in Dictionary(grouping: routes, by: \.path) {
             for method in Self.methods {
-                let route = routes.first { $0.method == (method == .head ? .get : method) }
+                // HEAD is answered by the route for GET.
+                let routeMethod = method == .head ? .get : method
+                let route = routes.first { $0.method == routeMethod }
                 router.on(RouterPath(path), method: method) { _, context -> Response in
-                    guard let route else { return Self.list(routes.map(\.method), for: method).response }
+                    guard let route else { return Self.allowedMethodsReply(routes.map(\.method), for: method).response }
                     var request = context.source.request
                     for (name, text) in context.parameters {
                         request.parameters[String(name)] =
@@ -46,7 +48,8 @@ struct APIRouter: Sendable {
     /// queue "contents". It also mistakes a name, such as a vhost called "quorum", for the same literal segment of
     /// another route.
     private static func routedPath(_ path: [String], _ method: HTTPRequest.Method) -> String {
-        let hasWordAsName =
+        // The third segment is a name, not a fixed word, if the path's length or the method rules out the fixed route.
+        let thirdSegmentIsName =
             switch path.dropFirst().prefix(2) {
             case ["queues", "quorum"]: path.count < 6
             case ["connections", "username"]: path.count < 4
@@ -55,7 +58,7 @@ struct APIRouter: Sendable {
             default: false
             }
         return path.enumerated().map { index, part in
-            let looksLikeFixedWord = hasWordAsName && index == 2
+            let looksLikeFixedWord = thirdSegmentIsName && index == 2
             let needsMark = part.isEmpty || looksLikeFixedWord
             return "/" + (needsMark ? nameMark : "") + part.quotedPlus
         }.joined()
@@ -63,10 +66,12 @@ struct APIRouter: Sendable {
 
     /// The reply to OPTIONS, or to a method that the path does not support. Both replies list the supported methods
     /// (RFC 9110 §10.2.1).
-    private static func list(_ methods: [HTTPRequest.Method], for asked: HTTPRequest.Method) -> APIReply {
-        let all: [HTTPRequest.Method] = (methods.contains(.get) ? [.head] : []) + methods + [.options]
-        var reply = asked == .options ? APIReply(status: 200) : APIFailure.notAllowed.reply
-        reply.headers[.allow] = all.map(\.rawValue).joined(separator: ", ")
+    private static func allowedMethodsReply(_ methods: [HTTPRequest.Method], for requestedMethod: HTTPRequest.Method)
+        -> APIReply
+    {
+        let allowedMethods: [HTTPRequest.Method] = (methods.contains(.get) ? [.head] : []) + methods + [.options]
+        var reply = requestedMethod == .options ? APIReply(status: 200) : APIFailure.notAllowed.reply
+        reply.headers[.allow] = allowedMethods.map(\.rawValue).joined(separator: ", ")
         return reply
     }
 }

@@ -37,8 +37,8 @@ final class BasicAuthentication: RouterMiddleware {
         _ authorization: String?, from client: APIClient, at endpoint: any Authorizing
     ) async throws(APIFailure) -> Account {
         guard let authorization else { throw .unauthorized }
-        let given = Self.credentials(authorization)
-        if let (name, password) = given, Users.mayLogIn(name, isFromThisMachine: client.isOnThisMachine) {
+        let credentials = Self.credentials(authorization)
+        if let (name, password) = credentials, Users.mayLogIn(name, isFromThisMachine: client.isOnThisMachine) {
             let account: Account?
             do {
                 account = try await settings.lastInjector.account(of: name, at: endpoint, for: client)
@@ -54,11 +54,12 @@ final class BasicAuthentication: RouterMiddleware {
             }
         }
         let now = UInt64((ContinuousClock.now - begin) / .milliseconds(1))
-        let wait = failures.withLock { $0.note(given?.name ?? "", from: client.address, at: now) }
-        settings.loginRefused(given?.name ?? "", client.address)
+        let delay = failures.withLock { $0.note(credentials?.name ?? "", from: client.address, at: now) }
+        settings.loginRefused(credentials?.name ?? "", client.address)
         // The sleep is cancelled only if the client has gone; no answer is needed then.
-        try? await Task.sleep(for: .milliseconds(wait))
-        guard given?.name == Users.guest, !client.isOnThisMachine else { throw .unauthorized }
+        try? await Task.sleep(for: .milliseconds(delay))
+        let isRemoteGuest = credentials?.name == Users.guest && !client.isOnThisMachine
+        guard isRemoteGuest else { throw .unauthorized }
         throw APIFailure(status: 401, error: "not_authorized", reason: "User can only log in via localhost")
     }
 

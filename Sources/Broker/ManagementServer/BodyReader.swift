@@ -28,20 +28,19 @@ struct BodyReader: RouterMiddleware {
         } catch {
             throw error as? APIFailure ?? APIFailure.bad("the body ended before its end")
         }
-        guard !body.isEmpty || request.headers.contains(.transferEncoding) else {
-            return try await next(request, context)
-        }
+        let hasBody = !body.isEmpty || request.headers.contains(.transferEncoding)
+        guard hasBody else { return try await next(request, context) }
         var context = context
         context.source.request.body = body
         // Authenticate again, because the user may have been changed or deleted while the body was arriving.
         return try await authentication.handle(request, context: context, next: next)
     }
 
-    private func makeRoom(for count: Int, after taken: Int, until deadline: ContinuousClock.Instant) throws {
+    private func makeRoom(for count: Int, after bytesRead: Int, until deadline: ContinuousClock.Instant) throws {
         guard ContinuousClock.now < deadline else {
             throw APIFailure(status: 408, error: "request_timeout", reason: "the body comes too slowly")
         }
-        guard taken + count <= RequestBodies.maxSize else {
+        guard bytesRead + count <= RequestBodies.maxSize else {
             throw APIFailure(
                 status: 413, error: "payload_too_large", reason: "a body has up to \(RequestBodies.maxSize) bytes")
         }

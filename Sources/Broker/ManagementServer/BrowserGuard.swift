@@ -15,8 +15,9 @@ struct BrowserGuard: RouterMiddleware {
     /// `hosts` lists further names to accept for this machine, besides "localhost" and its host name.
     init(hosts: [String], checksOrigin: Bool = true) {
         self.checksOrigin = checksOrigin
-        let own = Self.ownName
-        let names = hosts + ["localhost", own, String(own.prefix { $0 != "." })]
+        let fullName = Self.ownName
+        let shortName = String(fullName.prefix { $0 != "." })
+        let names = hosts + ["localhost", fullName, shortName]
         self.hosts = Set(names.compactMap(Self.host))
     }
 
@@ -41,9 +42,8 @@ struct BrowserGuard: RouterMiddleware {
                 reason: "a request with an Origin header needs 'Content-Type: application/json'")
         }
         // A website can point its own host name at this machine (DNS rebinding). It cannot do that with an IP address.
-        guard let authority, let host = Self.host(in: authority), !hosts.contains(host), !Self.isAddress(host) else {
-            return nil
-        }
+        guard let authority, let host = Self.host(in: authority) else { return nil }
+        if hosts.contains(host) || Self.isAddress(host) { return nil }
         // The status for a request to the wrong host (RFC 9110 §15.5.20).
         return APIFailure(
             status: 421, error: "misdirected_request",
@@ -62,6 +62,7 @@ struct BrowserGuard: RouterMiddleware {
         if host.first == "[" {
             host = host.dropFirst().prefix { $0 != "]" }
         } else if let colon = host.lastIndex(of: ":"), host.firstIndex(of: ":") == colon {
+            // A single colon precedes a port. Several colons belong to an IPv6 address.
             host = host[..<colon]
         }
         if host.last == "." { host.removeLast() }

@@ -30,7 +30,7 @@ package final class ClusterManagement: Sendable {
     private let settings: ManagementSettings
     private let trouble: @Sendable (String) -> Void
     private let listeners: Mutex<[ManagementListener?]>
-    private let following = Mutex<Task<Void, Never>?>(nil)
+    private let changesTask = Mutex<Task<Void, Never>?>(nil)
 
     private init(_ nodes: [Node], _ settings: ManagementSettings, _ trouble: @escaping @Sendable (String) -> Void) {
         self.nodes = nodes
@@ -58,7 +58,7 @@ package final class ClusterManagement: Sendable {
         let task = Task { [weak management] in
             for await change in changes { await management?.follow(change.node, isAlive: change.isAlive) }
         }
-        management.following.withLock { $0 = task }
+        management.changesTask.withLock { $0 = task }
         return management
     }
 
@@ -105,8 +105,8 @@ package final class ClusterManagement: Sendable {
 
     /// Closes all ports.
     package func stop() async {
-        following.withLock { $0 }?.cancel()
-        await following.withLock { $0 }?.value
+        changesTask.withLock { $0 }?.cancel()
+        await changesTask.withLock { $0 }?.value
         for index in nodes.indices { await close(index) }
     }
 }

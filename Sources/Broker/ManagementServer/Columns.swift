@@ -41,8 +41,8 @@ struct Columns {
         if !isWhole, let items = value.items {
             text.append(items, in: "[", "]") { write($0, into: &$1) }
         } else if !isWhole, let fields = value.fields {
-            let wanted = fields.compactMap { field in parts[field.name].map { (field: field, columns: $0) } }
-            text.append(wanted, in: "{", "}") { part, text in
+            let requestedFields = fields.compactMap { field in parts[field.name].map { (field: field, columns: $0) } }
+            text.append(requestedFields, in: "{", "}") { part, text in
                 text += "\"".utf8
                 text += part.field.name
                 text += "\":".utf8
@@ -65,9 +65,9 @@ extension APIReply {
             reply.body.append(order.positions(of: items), in: "[", "]") { $1 += items[$0].bytes }
         }
         if let columns = try Columns(query) {
-            let whole = WrittenJSON(bytes: reply.body[...])
+            let fullReply = WrittenJSON(bytes: reply.body[...])
             reply.body = []
-            (isPage ? columns.ofPage : columns).write(whole, into: &reply.body)
+            (isPage ? columns.ofPage : columns).write(fullReply, into: &reply.body)
         }
         return reply
     }

@@ -18,7 +18,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
     /// Called with the address of a client that does not speak HTTP, and with the reason for closing.
     private let closed: (_ address: String, _ reason: String) -> Void
     /// Requests whose headers have arrived and whose answer is not written yet.
-    private var unanswered = 0
+    private var unansweredRequests = 0
     private var isReadingBody = false
     /// Whether one period of silence has passed since the last traffic.
     private var wasSilent = false
@@ -36,7 +36,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
         if isDraining { return }
         switch Self.unwrapInboundIn(data) {
         case .head(var head):
-            unanswered += 1
+            unansweredRequests += 1
             isReadingBody = true
             // Hummingbird does not see the HTTP version, and closes a connection only for exactly "Connection: close".
             // So set that header on every request that must be the last.
@@ -66,11 +66,11 @@ final class ConnectionGuard: ChannelDuplexHandler {
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
         wasSilent = false
         guard case .end = Self.unwrapOutboundIn(data) else { return context.write(data, promise: promise) }
-        let written = promise ?? context.eventLoop.makePromise()
-        lastAnswer = written.futureResult
-        context.write(data, promise: written)
-        unanswered -= 1
-        if isStopping, unanswered <= 0 { closeWhenSent(context, mode: .all, promise: nil) }
+        let writePromise = promise ?? context.eventLoop.makePromise()
+        lastAnswer = writePromise.futureResult
+        context.write(data, promise: writePromise)
+        unansweredRequests -= 1
+        if isStopping, unansweredRequests <= 0 { closeWhenSent(context, mode: .all, promise: nil) }
     }
 
     func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
@@ -91,7 +91,8 @@ final class ConnectionGuard: ChannelDuplexHandler {
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         switch event {
         case is IdleStateHandler.IdleStateEvent:
-            if unanswered <= 0 || isReadingBody || wasSilent { context.close(promise: nil) }
+            let awaitsClient = unansweredRequests <= 0 || isReadingBody
+            if awaitsClient || wasSilent { context.close(promise: nil) }
             wasSilent = true
         case is ChannelShouldQuiesceEvent:
             isStopping = true
@@ -100,7 +101,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
                 context.close(promise: nil)
             }
             context.channel.closeFuture.whenComplete { _ in timer.cancel() }
-            if unanswered <= 0 { closeWhenSent(context, mode: .all, promise: nil) }
+            if unansweredRequests <= 0 { closeWhenSent(context, mode: .all, promise: nil) }
         default: context.fireUserInboundEventTriggered(event)
         }
     }

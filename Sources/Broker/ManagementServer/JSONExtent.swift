@@ -12,7 +12,7 @@ struct JSONExtent {
 
     /// Measures UTF-8, which need not be valid JSON.
     init(_ text: some Sequence<UInt8>) {
-        var open = 0
+        var currentDepth = 0
         var isInString = false
         var isEscaped = false
         for byte in text {
@@ -24,9 +24,9 @@ struct JSONExtent {
             case UInt8(ascii: ","): values += 1
             case UInt8(ascii: "["), UInt8(ascii: "{"):
                 values += 1
-                open += 1
-                depth = max(depth, open)
-            case UInt8(ascii: "]"), UInt8(ascii: "}"): open = max(0, open - 1)
+                currentDepth += 1
+                depth = max(depth, currentDepth)
+            case UInt8(ascii: "]"), UInt8(ascii: "}"): currentDepth = max(0, currentDepth - 1)
             default: break
             }
         }

@@ -97,7 +97,7 @@ private final class JSONText {
         guard value.isFinite else {
             throw EncodingError.invalidValue(value, .init(codingPath: [], debugDescription: "JSON has no \(value)"))
         }
-        if let whole = Int(exactly: value) { write(whole) } else { bytes += value.description.utf8 }
+        if let integer = Int(exactly: value) { write(integer) } else { bytes += value.description.utf8 }
     }
 
     func write(_ value: some Encodable, at level: Int) throws {

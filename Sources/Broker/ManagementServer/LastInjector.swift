@@ -6,9 +6,9 @@ internal import WarrenManagementModel
 /// While all nodes of a cluster are paused, no node can look up a user to check a login. The user who paused them from
 /// this machine must still be able to resume them.
 final class LastInjector: Sendable {
-    private let last = Mutex<Account?>(nil)
+    private let lastAccount = Mutex<Account?>(nil)
 
-    func note(_ account: Account?) { last.withLock { $0 = account } }
+    func note(_ account: Account?) { lastAccount.withLock { $0 = account } }
 
     /// Looks up an account at the endpoint. If the endpoint fails and the client is on this machine, the last
     /// injector's account is used instead. Returns nil if there is no such user.
@@ -18,8 +18,10 @@ final class LastInjector: Sendable {
         do {
             return try await endpoint.account(of: name)
         } catch {
-            guard client.isOnThisMachine, let known = last.withLock({ $0 }), known.isNamed(name) else { throw error }
-            return known
+            guard client.isOnThisMachine, let injector = lastAccount.withLock({ $0 }), injector.isNamed(name) else {
+                throw error
+            }
+            return injector
         }
     }
 }

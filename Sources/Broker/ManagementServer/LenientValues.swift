@@ -18,15 +18,15 @@ struct LenientInt: Decodable {
     let value: Int
 
     init(from decoder: any Decoder) throws {
-        let found: Int? =
+        let integer: Int? =
             switch try JSONValue(from: decoder) {
             case .integer(let number): number
             case .number(let number): Int(exactly: number.rounded(.towardZero))
             case .string(let text): Int(text)
             default: nil
             }
-        guard let found else { throw APIFailure.field(of: decoder, mustBe: "a whole number") }
-        value = found
+        guard let integer else { throw APIFailure.field(of: decoder, mustBe: "a whole number") }
+        value = integer
     }
 }
 

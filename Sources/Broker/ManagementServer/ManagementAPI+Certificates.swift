@@ -38,15 +38,16 @@ extension ManagementAPI {
         guard let days = Self.daysPerUnit[try request.parameter("unit").lowercased()] else {
             throw APIFailure.bad("Time unit not recognised. Supported units: days, weeks, months, years.")
         }
-        let limit = Date().timeIntervalSince1970 + Double(count) * days * 86_400
-        func expiring(_ ends: [Int]) -> [String] { ends.filter { Double($0) < limit }.map(Self.time) }
+        let secondsPerDay = 86_400.0
+        let deadline = Date().timeIntervalSince1970 + Double(count) * days * secondsPerDay
+        func expiring(_ expiryTimes: [Int]) -> [String] { expiryTimes.filter { Double($0) < deadline }.map(Self.time) }
         guard let tls else { return try .json(CertificateCheck(status: "ok")) }
         let expiry = tls.expiry
         let certificates = expiring(expiry.certificates)
         let authorities = expiring(expiry.authorities)
         if certificates.isEmpty, authorities.isEmpty { return try .json(CertificateCheck(status: "ok")) }
         let overview = try await overviewWithListeners()
-        let expired = overview.listeners
+        let expiringPorts = overview.listeners
             .filter { $0.node == overview.node && ["amqp/ssl", "https"].contains($0.protocol) }
             .map {
                 ExpiringPort(
@@ -55,7 +56,7 @@ extension ManagementAPI {
                     certificateEnds: certificates, authorityEnds: authorities)
             }
         return try .json(
-            CertificateCheck(status: "failed", reason: "Certificates expiring", expired: expired), status: 503)
+            CertificateCheck(status: "failed", reason: "Certificates expiring", expired: expiringPorts), status: 503)
     }
 
     /// "2030-01-15 1:29:51" in UTC: RabbitMQ writes the hour without a leading zero.

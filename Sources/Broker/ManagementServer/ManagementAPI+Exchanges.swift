@@ -23,8 +23,8 @@ extension ManagementAPI {
 
     func exchange(_ request: APIRequest) async throws -> APIReply {
         let id = try id(request)
-        return try .json(
-            try await all(endpoint.exchanges, vhost: id.vhost).first { $0.name.exact == id.name.exact }.orNotFound())
+        let exchanges = try await all(endpoint.exchanges, vhost: id.vhost)
+        return try .json(exchanges.first { $0.name.exact == id.name.exact }.orNotFound())
     }
 
     private struct ExchangeBody: Decodable {
@@ -57,12 +57,15 @@ extension ManagementAPI {
     /// A built-in exchange, such as "amq.topic", may be redeclared with the same settings.
     private func redeclare(builtIn id: ObjectID, _ settings: ExchangeSettings) async throws -> APIReply {
         let exchanges = try await all(endpoint.exchanges, vhost: id.vhost)
-        guard !id.name.isEmpty, let known = exchanges.first(where: { $0.name.exact == id.name.exact }) else {
+        guard !id.name.isEmpty, let existing = exchanges.first(where: { $0.name.exact == id.name.exact }) else {
             throw APIFailure.reservedName
         }
-        guard known.type == settings.type, known.durable == settings.durable, known.autoDelete == settings.autoDelete,
-            known.internal == settings.internal, settings.arguments["alternate-exchange"] == nil
-        else { throw APIFailure.bad("inequivalent settings for exchange '\(id.name)' in vhost '\(id.vhost)'") }
+        let isEquivalent =
+            existing.type == settings.type && existing.durable == settings.durable
+            && existing.autoDelete == settings.autoDelete && existing.internal == settings.internal
+        guard isEquivalent, settings.arguments["alternate-exchange"] == nil else {
+            throw APIFailure.bad("inequivalent settings for exchange '\(id.name)' in vhost '\(id.vhost)'")
+        }
         return .done
     }
 
@@ -120,8 +123,11 @@ extension ManagementAPI {
         if properties["headers"] == [] { properties["headers"] = [:] }
         let message = OutgoingMessage(routingKey: body.routingKey, payload: payload, properties: properties)
         var routed = false
-        guard try await exists({ routed = try await endpoint.publish(message, vhost: id.vhost, exchange: id.name) })
-        else {
+        let exchangeExists = try await exists {
+            routed = try await endpoint.publish(message, vhost: id.vhost, exchange: id.name)
+        }
+        guard exchangeExists else {
+            // If the vhost is missing too, this throws 404.
             try await find(vhost: id.vhost)
             // RabbitMQ publishes over a channel, and reports the channel's error.
             throw APIFailure.bad("404 NOT_FOUND - no exchange '\(id.name)' in vhost '\(id.vhost)'")
@@ -167,7 +173,7 @@ extension ManagementAPI {
             destinationType: destination.isQueue ? .queue : .exchange, routingKey: body.routingKey ?? "",
             arguments: body.arguments?.value ?? [:])
         try await endpoint.bind(binding)
-        // Relative to the request's path. Terraform's provider reads the `properties_key` from it.
+        // The location is relative to the request's path. Terraform's provider reads the `properties_key` from it.
         let location = [binding.destination, binding.named.propertiesKey ?? "~"]
             .map { $0.quotedPlus.replacing("+", with: "%20").replacing("%7E", with: "~") }
         return APIReply(status: 201, headers: [.location: location.joined(separator: "/")])

@@ -10,17 +10,17 @@ extension ManagementAPI {
     }
 
     func checkLocalAlarms(_ request: APIRequest) async throws -> APIReply {
-        try await check { own in
-            .alarms(of: try await endpoint.nodes().filter { $0.name == own.name }, Verdict.alarmOnNode)
+        try await check { thisNode in
+            .alarms(of: try await endpoint.nodes().filter { $0.name == thisNode.name }, Verdict.alarmOnNode)
         }
     }
 
     /// The legacy check from before RabbitMQ 3.8.10. It passes if the node is running and has no alarm.
     func checkNode(_ request: APIRequest) async throws -> APIReply {
-        try await check { own in
-            let node = try await node(named: request.parameters["name"] ?? own.name)
+        try await check { thisNode in
+            let node = try await node(named: request.parameters["name"] ?? thisNode.name)
             guard node.running == true else { return .failed("node \(node.name) is down") }
-            guard own.isServing || node.name != own.name else { return .notServing }
+            if node.name == thisNode.name, !thisNode.isServing { return .notServing }
             return .alarms(of: [node], Verdict.alarmOnNode)
         }
     }
@@ -29,9 +29,9 @@ extension ManagementAPI {
 
     func checkPortListener(_ request: APIRequest) async throws -> APIReply {
         guard let port = Int(try request.parameter("port")) else { throw APIFailure.bad("Invalid port") }
-        return try await check { own in
-            let ports = try await listeners(of: own).compactMap(\.port)
-            guard !ports.contains(port) else { return .ok(["port": .integer(port)]) }
+        return try await check { thisNode in
+            let ports = try await listeners(of: thisNode).compactMap(\.port)
+            if ports.contains(port) { return .ok(["port": .integer(port)]) }
             return .failed(
                 "No active listener", ["missing": .integer(port), "ports": .array(ports.map { .integer($0) })])
         }
@@ -39,15 +39,18 @@ extension ManagementAPI {
 
     /// Takes one protocol, or several with commas between them as RabbitMQ 4 does.
     func checkProtocolListener(_ request: APIRequest) async throws -> APIReply {
-        let wanted = try request.parameter("protocol").split(separator: ",", omittingEmptySubsequences: false)
-            .map { Self.protocolNames[$0.lowercased()] ?? $0.lowercased() }
-        return try await check { own in
-            let open = try await listeners(of: own).compactMap(\.protocol)
-            let missing = wanted.filter { !open.contains($0) }
-            guard !missing.isEmpty else { return .ok(["protocol": .string(wanted.joined(separator: ","))]) }
+        let names = try request.parameter("protocol").split(separator: ",", omittingEmptySubsequences: false)
+        let requestedProtocols = names.map { Self.protocolNames[$0.lowercased()] ?? $0.lowercased() }
+        return try await check { thisNode in
+            let openProtocols = try await listeners(of: thisNode).compactMap(\.protocol)
+            let missingProtocols = requestedProtocols.filter { !openProtocols.contains($0) }
+            if missingProtocols.isEmpty { return .ok(["protocol": .string(requestedProtocols.joined(separator: ","))]) }
             return .failed(
                 "No active listener",
-                ["missing": .string(missing.joined(separator: ",")), "protocols": .array(open.map { .string($0) })])
+                [
+                    "missing": .string(missingProtocols.joined(separator: ",")),
+                    "protocols": .array(openProtocols.map { .string($0) }),
+                ])
         }
     }
 
@@ -57,8 +60,8 @@ extension ManagementAPI {
         "http1": "http", "http1.1": "http", "http_api": "http", "management": "http",
     ]
 
-    private func listeners(of own: NodeCondition) async throws -> [Listener] {
-        try await unrestricted.overviewWithListeners().listeners.filter { $0.node == own.name }
+    private func listeners(of thisNode: NodeCondition) async throws -> [Listener] {
+        try await unrestricted.overviewWithListeners().listeners.filter { $0.node == thisNode.name }
     }
 
     // MARK: Serving clients
@@ -66,8 +69,8 @@ extension ManagementAPI {
     /// Passes if the node is serving. A node serves either all of its virtual hosts or none, so a failure lists them
     /// all.
     func checkVirtualHosts(_ request: APIRequest) async throws -> APIReply {
-        try await check { own in
-            guard !own.isServing else { return .ok() }
+        try await check { thisNode in
+            if thisNode.isServing { return .ok() }
             let names = try await endpoint.vhosts().map { JSONValue.string($0.name) }
             return .failed("Some virtual hosts are down", ["virtual-hosts": .array(names)])
         }
@@ -84,24 +87,25 @@ extension ManagementAPI {
     }
 
     func checkReadyForClients(_ request: APIRequest) async throws -> APIReply {
-        try await check { own in
-            guard own.isServing else { return .notServing }
-            guard try await listeners(of: own).contains(where: { ["amqp", "amqp/ssl"].contains($0.protocol) }) else {
+        try await check { thisNode in
+            guard thisNode.isServing else { return .notServing }
+            guard try await listeners(of: thisNode).contains(where: { ["amqp", "amqp/ssl"].contains($0.protocol) })
+            else {
                 return .failed("no active listeners for AMQP/AMQPS")
             }
-            return own.isAtConnectionLimit ? .atConnectionLimit : .ok()
+            return thisNode.isAtConnectionLimit ? .atConnectionLimit : .ok()
         }
     }
 
     func checkClusterSize(_ request: APIRequest) async throws -> APIReply {
-        try await check { own in
+        try await check { thisNode in
             let nodes = try await endpoint.nodes()
-            let separated = nodes.first { $0.name == own.name }?.partitions ?? []
-            let online = nodes.count { $0.running == true && !separated.contains($0.name) }
-            guard online < nodes.count else { return .ok() }
+            let unreachableNodes = nodes.first { $0.name == thisNode.name }?.partitions ?? []
+            let onlineCount = nodes.count { $0.running == true && !unreachableNodes.contains($0.name) }
+            guard onlineCount < nodes.count else { return .ok() }
             return .failed(
-                "target cluster size not reached: \(online) of \(nodes.count) nodes are online",
-                ["online": .integer(online), "target": .integer(nodes.count)])
+                "target cluster size not reached: \(onlineCount) of \(nodes.count) nodes are online",
+                ["online": .integer(onlineCount), "target": .integer(nodes.count)])
         }
     }
 
@@ -115,8 +119,9 @@ extension ManagementAPI {
             try await endpoint.declareQueue(vhost: vhost, name: queue, settings: QueueSettings(durable: false))
             let message = OutgoingMessage(routingKey: queue, payload: Array("test_message".utf8))
             _ = try await endpoint.publish(message, vhost: vhost, exchange: "")
-            let got = try await endpoint.getMessages(vhost: vhost, queue: queue, count: 1, mode: .remove, truncate: 0)
-            return got.isEmpty ? .failed("aliveness-test queue is empty") : .ok()
+            let messages = try await endpoint.getMessages(
+                vhost: vhost, queue: queue, count: 1, mode: .remove, truncate: 0)
+            return messages.isEmpty ? .failed("aliveness-test queue is empty") : .ok()
         }
     }
 
@@ -126,32 +131,35 @@ extension ManagementAPI {
     func checkQuorumCritical(_ request: APIRequest) async throws -> APIReply {
         try await checkBeforeStop(
             "There are quorum queues that would lose their quorum if the target node is shut down"
-        ) { queue, own, running in
-            guard let members = queue.members, members.contains(own) else { return false }
-            let remaining = (queue.online ?? []).count { $0 != own && running.contains($0) }
-            return remaining <= members.count / 2
+        ) { queue, thisNode, runningNodes in
+            guard let members = queue.members, members.contains(thisNode) else { return false }
+            let remainingMembers = (queue.online ?? []).count { $0 != thisNode && runningNodes.contains($0) }
+            return remainingMembers <= members.count / 2
         }
     }
 
     /// Fails if this node leads a mirrored queue, and no mirror could take over with all messages.
     func checkMirrorSyncCritical(_ request: APIRequest) async throws -> APIReply {
         try await checkBeforeStop("There are classic mirrored queues without online synchronised mirrors") {
-            queue, own, running in
-            guard queue.node == own, queue.exclusive != true, let mirrors = queue.synchronisedMirrors else {
+            queue, thisNode, runningNodes in
+            guard queue.node == thisNode, queue.exclusive != true, let mirrors = queue.synchronisedMirrors else {
                 return false
             }
-            return !mirrors.contains(where: running.contains)
+            return !mirrors.contains(where: runningNodes.contains)
         }
     }
 
+    /// Fails with `reason` if stopping this node would put any queue at risk. A single node always passes.
     private func checkBeforeStop(
-        _ reason: String, _ isAtRisk: (QueueInfo, _ own: String, _ running: [String]) -> Bool
+        _ reason: String, _ isAtRisk: (QueueInfo, _ thisNode: String, _ runningNodes: [String]) -> Bool
     ) async throws -> APIReply {
-        try await check { own in
+        try await check { thisNode in
             let nodes = try await endpoint.nodes()
             guard nodes.count > 1 else { return .ok(["reason": "single node cluster"]) }
-            let running = nodes.filter { $0.running == true }.map(\.name)
-            let queues = try await unrestricted.allQueues(vhost: nil).filter { isAtRisk($0, own.name, running) }
+            let runningNodes = nodes.filter { $0.running == true }.map(\.name)
+            let queues = try await unrestricted.allQueues(vhost: nil).filter {
+                isAtRisk($0, thisNode.name, runningNodes)
+            }
             return .queues(queues, reason, for: account)
         }
     }
@@ -161,18 +169,21 @@ extension ManagementAPI {
     func checkQuorumLeaders(_ request: APIRequest) async throws -> APIReply {
         let pattern = try request.parameters["pattern"].map { try NameExpression($0) }
         return try await check { _ in
-            let leaderless = try await unrestricted.allQueues(vhost: try await vhostAsked(request)).filter { queue in
+            let queues = try await unrestricted.allQueues(vhost: try await vhostAsked(request))
+            let leaderlessQueues = queues.filter { queue in
                 guard let members = queue.members, let online = queue.online else { return false }
-                return !online.contains { $0 == queue.leader } || online.count <= members.count / 2
+                let isLeaderOnline = online.contains { $0 == queue.leader }
+                let hasMajority = online.count > members.count / 2
+                return !isLeaderOnline || !hasMajority
             }
             return .queues(
-                try pattern?.filter(leaderless, name: \.name) ?? leaderless,
+                try pattern?.filter(leaderlessQueues, name: \.name) ?? leaderlessQueues,
                 "Detected quorum queues without an elected leader", for: account)
         }
     }
 
     /// Runs a health check. The check also fails if the node does not answer, or refuses one of the check's requests.
-    private func check(_ judge: (_ own: NodeCondition) async throws -> Verdict) async throws -> APIReply {
+    private func check(_ judge: (_ thisNode: NodeCondition) async throws -> Verdict) async throws -> APIReply {
         let verdict: Verdict
         do {
             verdict = try await judge(try await ownNode().condition())
@@ -213,13 +224,13 @@ private struct Verdict {
 
     /// Fails unless `queues` is empty. It names only the queues in virtual hosts that the user can see.
     static func queues(_ queues: [QueueInfo], _ reason: String, for account: Account?) -> Verdict {
-        let named = queues.filter { account?.sees(vhost: $0.vhost) ?? true }.map { queue -> JSONValue in
+        let visibleQueues = queues.filter { account?.sees(vhost: $0.vhost) ?? true }.map { queue -> JSONValue in
             [
                 "readable_name": .string("queue '\(queue.name)' in vhost '\(queue.vhost)'"),
                 "name": .string(queue.name), "virtual_host": .string(queue.vhost),
                 "type": .string(queue.type?.rawValue ?? ""),
             ]
         }
-        return queues.isEmpty ? .ok() : .failed(reason, ["queues": .array(named)])
+        return queues.isEmpty ? .ok() : .failed(reason, ["queues": .array(visibleQueues)])
     }
 }

@@ -14,14 +14,15 @@ extension ManagementAPI {
     }
 
     func node(_ request: APIRequest) async throws -> APIReply {
-        try .json(ServedNode(node: withProcess([try await node(named: try request.parameter("name"))])[0]))
+        let info = try await node(named: try request.parameter("name"))
+        return try .json(ServedNode(node: withProcess([info])[0]))
     }
 
     /// Reports only a node's total memory, because RabbitMQ's breakdown is specific to Erlang. For a node that is down,
     /// the reply is an empty object with status 200, because Telegraf would otherwise not record that the node is down.
     func memory(_ request: APIRequest) async throws -> APIReply {
-        let used = try await node(named: try request.parameter("name")).memUsed
-        return try .json(used.map { ["memory": ["total": ["allocated": $0]]] } ?? [:])
+        let usedBytes = try await node(named: try request.parameter("name")).memUsed
+        return try .json(usedBytes.map { ["memory": ["total": ["allocated": $0]]] } ?? [:])
     }
 
     /// Returns the node with this name, or throws 404. Nagios checks can only ask for "rabbit@HOST", so that name is an
@@ -41,12 +42,12 @@ extension ManagementAPI {
     /// because the nodes of a cluster share one process.
     func withProcess(_ nodes: [NodeInfo]) -> [NodeInfo] {
         guard endpoint is any NodeInspecting else { return nodes }
-        let open = OpenFiles.count
+        let openFileCount = OpenFiles.count
         let limits = OpenFiles.maxCounts
         return nodes.map { node in
             guard node.running == true else { return node }
             var node = node
-            node.fdUsed = open
+            node.fdUsed = openFileCount
             node.fdTotal = limits?.files
             node.socketsTotal = limits?.sockets
             node.processors = ProcessInfo.processInfo.activeProcessorCount

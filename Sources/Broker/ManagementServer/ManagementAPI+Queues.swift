@@ -11,17 +11,19 @@ extension ManagementAPI {
     func queues(_ request: APIRequest) async throws -> APIReply {
         let vhost = try await vhostAsked(request)
         let isDescending = request.query["sort_reverse"] == "true"
-        let field = request.query["sort"].map(QueueSortField.init(rawValue:)) ?? (isDescending ? nil : .vhost)
+        // The field is nil if the endpoint cannot produce the requested order.
+        let defaultField: QueueSortField? = isDescending ? nil : .vhost
+        let field = request.query["sort"].map(QueueSortField.init(rawValue:)) ?? defaultField
         // For a paged request that sorts by a common field, the endpoint sorts and describes only the queues on the
         // page. Any other request needs the whole list.
         guard let paging = try Paging(request.query), let field else {
             return try .list(try await allQueues(vhost: vhost), request.query, name: \.name)
         }
-        var wanted = QueuePageRequest(
+        var pageRequest = QueuePageRequest(
             page: paging.page, pageSize: paging.size, sort: field, descending: isDescending, nameFilter: paging.name,
             usesRegex: paging.usesRegex, vhost: vhost, withStatistics: request.query["disable_stats"] != "true")
-        wanted.matchesBytes = true
-        return try paging.reply(try await endpoint.queues(wanted))
+        pageRequest.matchesBytes = true
+        return try paging.reply(try await endpoint.queues(pageRequest))
     }
 
     /// All queues, sorted by vhost and name.

@@ -68,6 +68,7 @@ extension ManagementAPI {
     func setLimit(_ request: APIRequest) async throws -> APIReply {
         let name = try request.parameter("name")
         let value = try request.fields(["value"])[0]
+        // The path names either a vhost or a user as the limit's owner.
         let vhost = request.parameters["vhost"]
         guard let number = value.integerValue else {
             let problem = LimitInfo.noNumber(name, value)
@@ -81,8 +82,8 @@ extension ManagementAPI {
     func clearLimit(_ request: APIRequest) async throws -> APIReply {
         let kind: Setting.Kind = request.parameters["vhost"] == nil ? .userLimit : .vhostLimit
         let name = try request.parameter("name")
-        try await endpoint.clear(
-            try await settings(kind, of: request).map(\.id).filter { $0.detail.exact == name.exact })
+        let limitIDs = try await settings(kind, of: request).map(\.id)
+        try await endpoint.clear(limitIDs.filter { $0.detail.exact == name.exact })
         return .done
     }
 
@@ -93,8 +94,8 @@ extension ManagementAPI {
     }
 
     func globalParameter(_ request: APIRequest) async throws -> APIReply {
-        let found = try await endpoint.settings([.globalParameter], vhost: nil, name: try request.parameter("name"))
-        return try .json(try found.globalParameters.first.orNotFound())
+        let settings = try await endpoint.settings([.globalParameter], vhost: nil, name: try request.parameter("name"))
+        return try .json(try settings.globalParameters.first.orNotFound())
     }
 
     func setGlobalParameter(_ request: APIRequest) async throws -> APIReply {
@@ -122,10 +123,9 @@ extension ManagementAPI {
     private func findParameters(_ request: APIRequest) async throws -> [ParameterInfo] {
         let component = request.parameters["component"]
         let name = request.parameters["name"]
-        return try await endpoint.settings(
-            [.vhostLimit, .operatorPolicy], vhost: request.parameters["vhost"], name: nil
-        )
-        .parameters.filter { parameter in
+        let settings = try await endpoint.settings(
+            [.vhostLimit, .operatorPolicy], vhost: request.parameters["vhost"], name: nil)
+        return settings.parameters.filter { parameter in
             let matchesComponent = component == nil || parameter.component == component
             let matchesName = name == nil || parameter.name.exact == name.exact
             return matchesComponent && matchesName
@@ -144,16 +144,18 @@ extension ManagementAPI {
             vhost: id.vhost, component: request.parameter("component"), name: id.name,
             value: request.fields(["value"])[0])
         guard try await has(vhost: id.vhost) else { throw APIFailure.noVhost }
-        let old = try await findParameters(request).first?.settings(in: id.vhost).map(\.id)
+        let previousIDs = try await findParameters(request).first?.settings(in: id.vhost).map(\.id)
         do throws(EndpointError) {
             let settings = try parameter.settings(in: id.vhost)
             try await endpoint.set(settings)
-            try await endpoint.clear((old ?? []).filter { !settings.map(\.id).contains($0) })
+            let newIDs = settings.map(\.id)
+            let obsoleteIDs = (previousIDs ?? []).filter { !newIDs.contains($0) }
+            try await endpoint.clear(obsoleteIDs)
         } catch {
             if case .refused(_, let reason) = error { throw APIFailure.bad(reason.escapingMarkup) }
             throw error
         }
-        return old == nil ? .created : .done
+        return previousIDs == nil ? .created : .done
     }
 
     func clearParameter(_ request: APIRequest) async throws -> APIReply {
@@ -170,8 +172,8 @@ extension ManagementAPI {
 
     func operatorPolicy(_ request: APIRequest) async throws -> APIReply {
         let id = try request.object()
-        let found = try await endpoint.settings([.operatorPolicy], vhost: id.vhost, name: id.name)
-        return try .json(try found.operatorPolicies.first.orNotFound())
+        let settings = try await endpoint.settings([.operatorPolicy], vhost: id.vhost, name: id.name)
+        return try .json(try settings.operatorPolicies.first.orNotFound())
     }
 
     func setOperatorPolicy(_ request: APIRequest) async throws -> APIReply {

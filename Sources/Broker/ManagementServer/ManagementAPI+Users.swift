@@ -4,7 +4,7 @@ internal import WarrenManagementModel
 extension ManagementAPI {
     /// The placeholder that replaces a password hash in replies. If a script reads a user and writes this placeholder
     /// back, the password stays unchanged.
-    private static let hidden = "(hidden)"
+    private static let hiddenHash = "(hidden)"
 
     func whoAmI(_ request: APIRequest) async throws -> APIReply {
         let user = try account.orNotFound().user
@@ -20,25 +20,26 @@ extension ManagementAPI {
     // MARK: Users
 
     /// The users, with their password hashes hidden. Only exported definitions contain the hashes.
-    private func shownUsers(named name: String? = nil) async throws -> [UserInfo] {
+    private func usersWithHiddenHashes(named name: String? = nil) async throws -> [UserInfo] {
         try await endpoint.settings([.user, .userLimit], vhost: nil, name: name).users.map { user in
             var user = user
-            if !user.passwordHash.isEmpty { user.passwordHash = Self.hidden }
+            if !user.passwordHash.isEmpty { user.passwordHash = Self.hiddenHash }
             return user
         }
     }
 
     func users(_ request: APIRequest) async throws -> APIReply {
-        try .list(try await shownUsers(), request.query, name: \.name)
+        try .list(try await usersWithHiddenHashes(), request.query, name: \.name)
     }
 
     func user(_ request: APIRequest) async throws -> APIReply {
-        try .json(try await shownUsers(named: try request.parameter("user")).first.orNotFound())
+        try .json(try await usersWithHiddenHashes(named: try request.parameter("user")).first.orNotFound())
     }
 
     func usersWithoutPermissions(_ request: APIRequest) async throws -> APIReply {
-        let permitted = Set(try await endpoint.settings([.permission], vhost: nil, name: nil).map(\.id.name.exact))
-        return try .json(try await shownUsers().filter { !permitted.contains($0.name.exact) })
+        let usersWithPermissions = Set(
+            try await endpoint.settings([.permission], vhost: nil, name: nil).map(\.id.name.exact))
+        return try .json(try await usersWithHiddenHashes().filter { !usersWithPermissions.contains($0.name.exact) })
     }
 
     private struct UserBody: Decodable {
@@ -63,9 +64,9 @@ extension ManagementAPI {
         var user = UserInfo(
             name: name, password: body.password, passwordHash: body.passwordHash ?? "",
             hashingAlgorithm: body.hashingAlgorithm, tags: tags)
-        if user.passwordHash == Self.hidden, user.password != nil {
+        if user.passwordHash == Self.hiddenHash, user.password != nil {
             user.passwordHash = ""
-        } else if user.passwordHash == Self.hidden {
+        } else if user.passwordHash == Self.hiddenHash {
             guard let existing else {
                 throw APIFailure.bad("this password_hash is hidden: take it from /api/definitions")
             }
@@ -124,10 +125,10 @@ extension ManagementAPI {
     /// The topic permissions of one user in one vhost, optionally for one exchange. Answers 404 if there are none.
     func topicPermission(_ request: APIRequest) async throws -> APIReply {
         let exchange = request.parameters["exchange"]
-        let found = try await settings(.topicPermission, of: request).topicPermissions
+        let permissions = try await settings(.topicPermission, of: request).topicPermissions
             .filter { exchange == nil || $0.exchange.exact == exchange.exact }
-        guard !found.isEmpty else { throw APIFailure.notFound }
-        return try .json(found)
+        guard !permissions.isEmpty else { throw APIFailure.notFound }
+        return try .json(permissions)
     }
 
     func setTopicPermission(_ request: APIRequest) async throws -> APIReply {

@@ -12,7 +12,7 @@ struct ManagementAPI: Sendable {
     private(set) var endpoint: any ServedEndpoint
     /// The user whose request is being answered.
     private(set) var account: Account?
-    private let wholeEndpoint: any ServedEndpoint
+    private let unrestrictedEndpoint: any ServedEndpoint
     let tls: ServerTLS?
     let lastInjector: LastInjector
     private let middleware: any MiddlewareProtocol<Request, Response, APIContext>
@@ -22,7 +22,7 @@ struct ManagementAPI: Sendable {
 
     init(endpoint: any ServedEndpoint, _ settings: ManagementSettings = ManagementSettings()) {
         self.endpoint = endpoint
-        wholeEndpoint = endpoint
+        unrestrictedEndpoint = endpoint
         tls = settings.tls
         lastInjector = settings.lastInjector
         middleware = Self.guards(settings, BasicAuthentication(settings))
@@ -45,7 +45,7 @@ struct ManagementAPI: Sendable {
     /// judge queues that the user cannot see.
     var unrestricted: ManagementAPI {
         var api = self
-        api.endpoint = wholeEndpoint
+        api.endpoint = unrestrictedEndpoint
         api.account = nil
         return api
     }
@@ -57,11 +57,11 @@ struct ManagementAPI: Sendable {
         do {
             guard APIRouter.methods.contains(request.method) else { throw APIFailure.notAllowed }
             let reason = HTTPField.Name("X-Reason").flatMap { request.headers[$0] }
-            let parsed = try APIRequest(target: request.uri.string, reason: reason, client: client).orNotFound()
-            let context = APIContext(source: .init(api: self, request: parsed, inviteBody: inviteBody))
+            let apiRequest = try APIRequest(target: request.uri.string, reason: reason, client: client).orNotFound()
+            let context = APIContext(source: .init(api: self, request: apiRequest, inviteBody: inviteBody))
             return try await middleware.handle(request, context: context) { request, context in
                 // A metrics port requires no login, so it must serve nothing but `/metrics`.
-                guard context.account != nil || parsed.path.first == "metrics" else { throw APIFailure.notFound }
+                guard context.account != nil || apiRequest.path.first == "metrics" else { throw APIFailure.notFound }
                 return try await Self.router.respond(to: request, context: context)
             }
         } catch let failure as APIFailure {
@@ -192,9 +192,9 @@ struct ManagementAPI: Sendable {
     func all<Item: Sendable>(
         _ ask: @Sendable (ListRequest) async throws(EndpointError) -> Page<Item>, vhost: String?
     ) async throws -> [Item] {
-        var whole = ListRequest(vhost: vhost)
-        whole.pageSize = .max
-        return try await ask(whole).items
+        var listRequest = ListRequest(vhost: vhost)
+        listRequest.pageSize = .max
+        return try await ask(listRequest).items
     }
 
     /// The vhost that the path names, or nil if the request is for all vhosts. Throws 404 if the vhost does not exist.

@@ -30,9 +30,9 @@ struct ManagementChannel: HTTPChannelHandler {
     /// Sets up the pipeline of a new connection. Fails and closes the connection if the process is short of file
     /// descriptors.
     func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<Value> {
-        let prepared = channel.eventLoop.makeCompletedFuture { try prepare(channel) }
-        prepared.whenFailure { _ in channel.close(promise: nil) }
-        return prepared
+        let preparation = channel.eventLoop.makeCompletedFuture { try prepare(channel) }
+        preparation.whenFailure { _ in channel.close(promise: nil) }
+        return preparation
     }
 
     private func prepare(_ channel: any Channel) throws -> Value {
@@ -67,6 +67,7 @@ struct ManagementChannel: HTTPChannelHandler {
         // bodies.
         let awaitsContinue = Atomic(request.headers[values: .expect].contains { $0.lowercased() == "100-continue" })
         var response = await api.respond(to: request, from: APIClient(channel)) {
+            // The API is about to read the body, so invite the client to send it.
             guard awaitsContinue.exchange(false, ordering: .relaxed) else { return }
             channel.writeAndFlush(HTTPResponsePart.head(HTTPResponse(status: .continue)), promise: nil)
         }
@@ -85,7 +86,7 @@ struct ManagementChannel: HTTPChannelHandler {
     }
 
     /// The C locale, so that dates do not depend on the user's locale. It is never changed, so all threads may read it.
-    private nonisolated(unsafe) static let english = newlocale(0, "C", nil)
+    private nonisolated(unsafe) static let cLocale = newlocale(0, "C", nil)
 
     /// "Sun, 06 Nov 1994 08:49:37 GMT" (RFC 9110 §5.6.7).
     static func date(_ seconds: time_t) -> String {
@@ -93,7 +94,7 @@ struct ManagementChannel: HTTPChannelHandler {
         var utc = tm()
         gmtime_r(&seconds, &utc)
         var text = [UInt8](repeating: 0, count: 32)
-        let count = strftime_l(&text, text.count, "%a, %d %b %Y %T GMT", &utc, english)
+        let count = strftime_l(&text, text.count, "%a, %d %b %Y %T GMT", &utc, cLocale)
         return String(decoding: text[..<count], as: UTF8.self)
     }
 }

@@ -41,9 +41,9 @@ package final class ManagementListener: Sendable {
         self.running = running
         self.isEncrypted = isEncrypted
         let name = (isEncrypted ? "https" : "http") + (settings.servesOnlyMetrics ? "/prometheus" : "")
-        let listed = Listener(node: node, protocol: name, ipAddress: host, port: port)
-        settings.listeners.opened(listed)
-        unlist = { settings.listeners.closed(listed) }
+        let listener = Listener(node: node, protocol: name, ipAddress: host, port: port)
+        settings.listeners.opened(listener)
+        unlist = { settings.listeners.closed(listener) }
     }
 
     /// Opens the port; 0 means any free one. An encrypted port speaks HTTPS, and needs ``ManagementSettings/tls``.
@@ -57,24 +57,26 @@ package final class ManagementListener: Sendable {
         if isEncrypted, settings.tls == nil {
             throw ManagementListenError(host: host, port: port, reason: "HTTPS needs a certificate", isTaken: false)
         }
-        let (bound, binding) = AsyncStream<Int>.makeStream()
+        let (boundPorts, boundPortsContinuation) = AsyncStream<Int>.makeStream()
         let server = Server(
             childChannelSetup: ManagementChannel(
                 api: ManagementAPI(endpoint: endpoint, settings), settings: settings,
                 tls: isEncrypted ? settings.tls : nil),
             configuration: ServerConfiguration(address: .hostname(host, port: port)),
-            onServerRunning: { binding.yield($0.localAddress?.port ?? port) },
+            onServerRunning: { boundPortsContinuation.yield($0.localAddress?.port ?? port) },
             eventLoopGroup: EventLoopGroupProvider.singleton.eventLoopGroup, logger: .silent)
         let running = Task {
-            defer { binding.finish() }
+            defer { boundPortsContinuation.finish() }
             try await server.run()
         }
         // Wait in a separate task. A cancelled caller would otherwise stop waiting and leave the port open.
-        if let port = await Task(operation: { await bound.first { _ in true } }).value {
+        let boundPort = await Task(operation: { await boundPorts.first { _ in true } }).value
+        if let port = boundPort {
             return ManagementListener(
                 host: host, port: port, server: server, running: running, node: endpoint.address,
                 isEncrypted: isEncrypted, settings)
         }
+        // The server ended without opening the port, so report why.
         do {
             try await running.value
             throw ManagementListenError(host: host, port: port, reason: "it closed at once", isTaken: false)

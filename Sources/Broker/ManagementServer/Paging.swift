@@ -11,8 +11,8 @@ struct Paging {
     /// Nil if the query asks for no page; RabbitMQ ignores `name` then. Refuses invalid numbers and numbers out of
     /// range, as RabbitMQ does.
     init?(_ query: [String: String]) throws(APIFailure) {
-        guard let asked = query["page"] else { return nil }
-        guard let page = Int(asked), let size = Int(query["page_size"] ?? "100") else {
+        guard let pageText = query["page"] else { return nil }
+        guard let page = Int(pageText), let size = Int(query["page_size"] ?? "100") else {
             throw .bad("Pagination parameters are invalid")
         }
         guard page >= 1, (1...EndpointCapabilities.largestPage).contains(size) else {
@@ -49,14 +49,14 @@ extension APIReply {
         _ items: [Item], _ query: [String: String], name: (Item) -> String
     ) throws -> APIReply {
         guard let paging = try Paging(query) else { return try .json(items) }
-        var matching = paging.usesRegex ? try NameExpression(paging.name).filter(items, name: name) : items
+        var matchingItems = paging.usesRegex ? try NameExpression(paging.name).filter(items, name: name) : items
         if let order = RequestedOrder(query) {
-            let written = WrittenJSON(bytes: try JSONWriter.write(matching)[...])
-            matching = order.positions(of: written.items ?? []).map { matching[$0] }
+            let json = WrittenJSON(bytes: try JSONWriter.write(matchingItems)[...])
+            matchingItems = order.positions(of: json.items ?? []).map { matchingItems[$0] }
         }
         let request = ListRequest(
             page: paging.page, pageSize: paging.size, nameFilter: paging.usesRegex ? "" : paging.name)
-        var page = request.page(of: matching, name: name, vhost: { _ in nil })
+        var page = request.page(of: matchingItems, name: name, vhost: { _ in nil })
         page.totalCount = items.count
         return try paging.reply(page)
     }

@@ -7,17 +7,17 @@ package final class RequestBodies: Sendable {
     /// The maximum number of bytes that all bodies may take together.
     static let limit = 2 * maxSize
 
-    private let taken = Atomic<Int>(0)
+    private let reservedBytes = Atomic<Int>(0)
 
     /// Creates a counter with no memory reserved.
     package init() {}
 
     /// Bytes that all bodies take now.
-    package var bytes: Int { taken.load(ordering: .relaxed) }
+    package var bytes: Int { reservedBytes.load(ordering: .relaxed) }
 
     /// Reserves memory for more bytes; false if the limit is reached.
     func reserve(_ count: Int) -> Bool {
-        guard taken.add(count, ordering: .relaxed).newValue <= Self.limit else {
+        guard reservedBytes.add(count, ordering: .relaxed).newValue <= Self.limit else {
             release(count)
             return false
         }
@@ -25,5 +25,5 @@ package final class RequestBodies: Sendable {
     }
 
     /// Releases memory that `reserve` has reserved.
-    func release(_ count: Int) { taken.subtract(count, ordering: .relaxed) }
+    func release(_ count: Int) { reservedBytes.subtract(count, ordering: .relaxed) }
 }

@@ -24,6 +24,7 @@ struct RequestedOrder {
     /// Orders values as Erlang does: numbers, then `false`, `null` and `true`, then objects and arrays, then strings. A
     /// missing value counts as 0, as in RabbitMQ.
     private struct Key: Comparable {
+        /// The position of the value's type in that order; 0 for numbers.
         private var rank = 0
         private var number = 0.0
         private var bytes: ArraySlice<UInt8> = []

@@ -10,19 +10,21 @@ struct WrittenJSON {
     var fields: [(name: ArraySlice<UInt8>, value: WrittenJSON)]? {
         guard bytes.first == UInt8(ascii: "{") else { return nil }
         let parts = parts
-        return stride(from: 1, to: parts.count, by: 2).map {
-            (parts[$0 - 1].dropFirst().dropLast(), WrittenJSON(bytes: parts[$0]))
+        // Names and values alternate.
+        return stride(from: 1, to: parts.count, by: 2).map { valueIndex in
+            let nameWithoutQuotes = parts[valueIndex - 1].dropFirst().dropLast()
+            return (nameWithoutQuotes, WrittenJSON(bytes: parts[valueIndex]))
         }
     }
 
     /// The value at a path of field names; nil if there is none.
     subscript(path: [Substring]) -> WrittenJSON? {
-        var found = self
+        var value = self
         for name in path {
-            guard let field = found.fields?.first(where: { $0.name.elementsEqual(name.utf8) }) else { return nil }
-            found = field.value
+            guard let field = value.fields?.first(where: { $0.name.elementsEqual(name.utf8) }) else { return nil }
+            value = field.value
         }
-        return found
+        return value
     }
 
     /// The texts between the commas and colons of an array or object.

@@ -23,10 +23,15 @@ extension ASN1Node {
         for byte in bytes {
             guard number.leadingZeroBitCount >= 7 else { throw ASN1Error.invalidASN1Object(reason: "number too large") }
             number = number << 7 | UInt128(byte & 0x7F)
-            guard byte < 0x80 else { continue }
-            // The first number encodes the first two arcs.
-            let first = min(number / 40, 2)
-            numbers += numbers.isEmpty ? [first, number - 40 * first] : [number]
+            let isLastByteOfNumber = byte < 0x80
+            guard isLastByteOfNumber else { continue }
+            if numbers.isEmpty {
+                // The first number encodes two arcs as 40 * first + second, and the first arc is at most 2.
+                let firstArc = min(number / 40, 2)
+                numbers += [firstArc, number - 40 * firstArc]
+            } else {
+                numbers.append(number)
+            }
             number = 0
         }
         return numbers.map { String($0) }.joined(separator: ".")

@@ -20,8 +20,11 @@ struct DistinguishedName {
         let certificate = try BER.parse(bytes)
         // The version may be left out. Then come serial number, algorithm, issuer, validity, subject and key.
         let fields = try certificate.parts(least: 1)[0].parts(least: 6)
-        let first = fields[0].identifier.tagClass == .contextSpecific ? 1 : 0
-        return (try DistinguishedName(fields[first + 2]), try DistinguishedName(fields[first + 4]))
+        let hasVersion = fields[0].identifier.tagClass == .contextSpecific
+        let serialNumberIndex = hasVersion ? 1 : 0
+        let issuer = try DistinguishedName(fields[serialNumberIndex + 2])
+        let subject = try DistinguishedName(fields[serialNumberIndex + 4])
+        return (issuer, subject)
     }
 
     init(_ name: ASN1Node) throws {
@@ -59,12 +62,12 @@ struct DistinguishedName {
     /// Escapes a value as in RFC 4514 §2.4. Otherwise a value with a comma could be mistaken for several attributes.
     private static func escaped(_ value: ASN1Node) -> String {
         guard let text = value.text else { return "#" + value.encodedBytes.map(hex).joined() }
-        let last = text.utf8.count - 1
+        let lastIndex = text.utf8.count - 1
         return text.utf8.enumerated().map { index, byte in
             guard (UInt8(ascii: " ")..<UInt8(ascii: "~")).contains(byte) else { return "\\" + hex(byte) }
             let character = Character(Unicode.Scalar(byte))
             let isLeadingHash = character == "#" && index == 0
-            let isAtEdge = index == 0 || index == last
+            let isAtEdge = index == 0 || index == lastIndex
             let isOuterSpace = character == " " && isAtEdge
             let isSpecial = #""+,;<>\"#.contains(character) || isLeadingHash || isOuterSpace
             return isSpecial ? "\\\(character)" : "\(character)"

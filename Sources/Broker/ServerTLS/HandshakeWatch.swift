@@ -57,13 +57,13 @@ final class HandshakeWatch: ChannelInboundHandler {
         let pipeline = context.pipeline.syncOperations
         var client = ClientTLS(version: try pipeline.nioSSL_tlsVersion() == .tlsv12 ? "tlsv1.2" : "tlsv1.3")
         if let certificate = try pipeline.nioSSL_peerCertificate() {
-            let begin = Int(certificate.notValidBefore)
-            let end = Int(certificate.notValidAfter)
+            let validFrom = Int(certificate.notValidBefore)
+            let validUntil = Int(certificate.notValidAfter)
             // Check the expiry here, because TLS does not verify the certificate again when a session is resumed.
-            if end.isPast { return refuse("its certificate has expired at \(end.isoTime)", context) }
+            if validUntil.isPast { return refuse("its certificate has expired at \(validUntil.isoTime)", context) }
             let (issuer, subject) = try DistinguishedName.names(ofCertificate: certificate.toDERBytes())
             client.certificate = ClientTLS.Certificate(
-                subject: subject.text, issuer: issuer.text, validity: "\(begin.isoTime) - \(end.isoTime)")
+                subject: subject.text, issuer: issuer.text, validity: "\(validFrom.isoTime) - \(validUntil.isoTime)")
             switch login {
             case .distinguishedName: client.user = subject.text
             case .commonName: client.user = subject.commonName
@@ -127,7 +127,8 @@ final class HandshakeWatch: ChannelInboundHandler {
         let names = "\(error)".split(separator: "OPENSSL_internal:").dropFirst().map {
             $0.prefix { $0.isUppercase || $0.isNumber || $0 == "_" }
         }
-        let explanation = reasons.first { $0.names.contains { name in names.contains { $0.hasSuffix(name) } } }
+        func wasReported(_ knownName: String) -> Bool { names.contains { $0.hasSuffix(knownName) } }
+        let explanation = reasons.first { $0.names.contains(where: wasReported) }
         return explanation?.text ?? "the TLS handshake failed (\(names.joined(separator: ", ")))"
     }
 }

@@ -46,11 +46,11 @@ package final class ServerTLS: Sendable {
     /// Reads the files again, for new connections; open connections stay as they are. If a file cannot be used or the
     /// new certificate has expired, this throws and nothing changes. Blocks, so do not call it on an event loop.
     package func reload() throws(TLSFileError) {
-        let new = try TLSFiles(options)
-        if new.expiry.isOver {
-            throw TLSFileError("the certificate in \(options.certificate) has expired at \(new.expiry.text)")
+        let newFiles = try TLSFiles(options)
+        if newFiles.expiry.isOver {
+            throw TLSFileError("the certificate in \(options.certificate) has expired at \(newFiles.expiry.text)")
         }
-        files.withLock { $0 = new }
+        files.withLock { $0 = newFiles }
     }
 
     /// Encrypts a new connection that has no handlers yet, on its event loop. Later handlers get the client's

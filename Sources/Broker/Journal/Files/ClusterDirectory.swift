@@ -28,31 +28,31 @@ package final class ClusterDirectory: Sendable {
         let nodes = members.count
         let contents = try Self.contents(path)
         hasBegun = Mutex(contents?.hasBegun ?? false)
-        let stored = contents?.nodes
-        if let stored, stored != nodes {
+        let storedNodeCount = contents?.nodes
+        if let storedNodeCount, storedNodeCount != nodes {
             throw StorageError(
-                "\(path) holds a cluster of \(stored) nodes, not of \(nodes). Start it with --nodes \(stored), or choose another "
+                "\(path) holds a cluster of \(storedNodeCount) nodes, not of \(nodes). Start it with --nodes \(storedNodeCount), or choose another "
                     + "directory with --data.")
         }
-        if stored == nil { try Self.checkIsFree(path) }
+        if storedNodeCount == nil { try Self.checkIsFree(path) }
         try DataDirectory.make(path)
-        let name = path + "/lock"
-        let file = try SystemCall.open(name, O_RDWR | O_CREAT, doing: "opened")
+        let lockPath = path + "/lock"
+        let file = try SystemCall.open(lockPath, O_RDWR | O_CREAT, doing: "opened")
         guard flock(file, LOCK_EX | LOCK_NB) == 0 else {
             SystemCall.close(file)
             throw StorageError("\(path) is in use. Stop who uses it first, or choose another directory with --data.")
         }
         lock = file
         do throws(StorageError) {
-            guard stored == nil else {
+            if storedNodeCount == nil {
+                try SystemCall.replace(Self.fileName(path), with: "\(nodes)\n\(Self.firstStartMarker)\n", in: path)
+            } else {
                 try noteBeginning()
                 try checkMajority()
-                var lost: [String] = []
-                for member in members where try lacksJournal(member) { lost.append(member) }
-                atOpening.withLock { [lost] atOpening in atOpening.lost = lost }
-                return
+                var nodesWithoutJournal: [String] = []
+                for member in members where try lacksJournal(member) { nodesWithoutJournal.append(member) }
+                atOpening.withLock { [nodesWithoutJournal] atOpening in atOpening.lost = nodesWithoutJournal }
             }
-            try SystemCall.replace(Self.fileName(path), with: "\(nodes)\n\(Self.beginning)\n", in: path)
         } catch {
             SystemCall.close(file)
             throw error
@@ -60,7 +60,7 @@ package final class ClusterDirectory: Sendable {
     }
 
     deinit {
-        // See `DataDirectory`.
+        // Unlock explicitly, because a child process that is just being started would keep the lock after `close`.
         flock(lock, LOCK_UN)
         SystemCall.close(lock)
     }
@@ -69,7 +69,7 @@ package final class ClusterDirectory: Sendable {
     /// this once all nodes are serving.
     /// - Throws: The system's error.
     package func noteBeginning() throws(StorageError) {
-        guard !hasBegun.withLock({ $0 }), try journals().count == members.count else { return }
+        guard !hasBegun.withLock({ $0 }), try nodesWithJournal().count == members.count else { return }
         try SystemCall.replace(Self.fileName(path), with: "\(members.count)\n", in: path)
         hasBegun.withLock { $0 = true }
     }
@@ -84,8 +84,9 @@ package final class ClusterDirectory: Sendable {
     /// have begun to write since.
     /// - Throws: If a directory cannot be read.
     package func hasLostJournal(of node: String) throws(StorageError) -> Bool {
-        let wasLostAtOpening = atOpening.withLock { atOpening in
-            atOpening.asked.insert(node).inserted ? atOpening.lost.contains(node) : nil
+        let wasLostAtOpening = atOpening.withLock { atOpening -> Bool? in
+            let isFirstCall = atOpening.asked.insert(node).inserted
+            return isFirstCall ? atOpening.lost.contains(node) : nil
         }
         if let wasLostAtOpening { return wasLostAtOpening }
         return try lacksJournal(node)
@@ -93,24 +94,26 @@ package final class ClusterDirectory: Sendable {
 
     private func lacksJournal(_ node: String) throws(StorageError) -> Bool {
         guard hasBegun.withLock({ $0 }) else { return false }
-        let withJournal = try journals()
-        return !withJournal.contains(node) && 2 * withJournal.count > members.count
+        let withJournal = try nodesWithJournal()
+        let majorityHasJournal = 2 * withJournal.count > members.count
+        return majorityHasJournal && !withJournal.contains(node)
     }
 
     /// The nodes that have a journal.
-    private func journals() throws(StorageError) -> [String] {
-        var found: [String] = []
+    private func nodesWithJournal() throws(StorageError) -> [String] {
+        var nodes: [String] = []
         for member in members where SystemCall.exists(path(of: member)) {
-            if try DataDirectory.hasJournal(in: path(of: member)) { found.append(member) }
+            if try DataDirectory.hasJournal(in: path(of: member)) { nodes.append(member) }
         }
-        return found
+        return nodes
     }
 
     /// Throws if half of the nodes or more have lost their journals.
     private func checkMajority() throws(StorageError) {
         guard hasBegun.withLock({ $0 }) else { return }
-        let withJournal = try journals()
-        guard 2 * withJournal.count <= members.count else { return }
+        let withJournal = try nodesWithJournal()
+        let majorityHasJournal = 2 * withJournal.count > members.count
+        if majorityHasJournal { return }
         let missing = members.filter { !withJournal.contains($0) }.joined(separator: ", ")
         throw StorageError(
             "\(path) has no journal of \(missing), so most of what the cluster has agreed upon may be gone. Restore what is "
@@ -118,7 +121,7 @@ package final class ClusterDirectory: Sendable {
     }
 
     private static func fileName(_ path: String) -> String { path + "/cluster" }
-    private static let beginning = "begins"
+    private static let firstStartMarker = "begins"
 
     /// Reads the `cluster` file of a directory: the number of nodes, and whether every node has had a journal. Returns
     /// nil if there is no such file.
@@ -127,13 +130,15 @@ package final class ClusterDirectory: Sendable {
         guard SystemCall.exists(name) else { return nil }
         let text = String(decoding: try SystemCall.read(name), as: UTF8.self)
         let words = text.split(whereSeparator: \.isWhitespace)
-        guard let count = words.first.flatMap({ Int($0) }), count > 1, words.dropFirst().allSatisfy({ $0 == beginning })
+        guard let count = words.first.flatMap({ Int($0) }), count > 1,
+            words.dropFirst().allSatisfy({ $0 == firstStartMarker })
         else {
             throw StorageError(
                 "\(name) does not hold the number of a cluster's nodes. Restore it, or choose another directory with --data."
             )
         }
-        return (count, words.count == 1)
+        let hasMarker = words.count > 1
+        return (nodes: count, hasBegun: !hasMarker)
     }
 
     /// Throws if the directory already holds the data of a single-node broker.

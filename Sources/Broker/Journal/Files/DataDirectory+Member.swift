@@ -10,7 +10,7 @@ extension DataDirectory {
     /// - Throws: `StorageError` if the previous incarnation cannot be read or the new one cannot be written.
     package func raiseIncarnation(above floor: UInt64 = 0) throws(StorageError) -> UInt64 {
         let name = Self.incarnationName(path)
-        var last: UInt64 = 0
+        var previousIncarnation: UInt64 = 0
         if SystemCall.exists(name) {
             let text = String(decoding: try SystemCall.read(name), as: UTF8.self)
             guard let number = UInt64(text.filter { !$0.isWhitespace }), number > 0, number < .max else {
@@ -18,11 +18,11 @@ extension DataDirectory {
                     "\(name) does not hold the number of this node's starts. Restore \(path) from a copy, or choose another "
                         + "directory with --data.")
             }
-            last = number
+            previousIncarnation = number
         }
-        let next = max(last, floor) + 1
-        try SystemCall.replace(name, with: "\(next)\n", in: path)
-        return next
+        let incarnation = max(previousIncarnation, floor) + 1
+        try SystemCall.replace(name, with: "\(incarnation)\n", in: path)
+        return incarnation
     }
 
     /// Throws if the directory has a journal but no incarnation file, because it then does not belong to a cluster

@@ -119,7 +119,9 @@ package final class DataDirectory: Sendable {
             let name = withUnsafePointer(to: &entry.pointee.d_name) {
                 $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
             }
-            if name.hasSuffix(".journal"), let number = UInt64(name.dropLast(8)) { numbers.append(number) }
+            if name.hasSuffix(".journal"), let number = UInt64(name.dropLast(".journal".count)) {
+                numbers.append(number)
+            }
         }
         // An error must not be mistaken for the end of the listing, or the unlisted segments would be overwritten.
         if errno != 0 { throw SystemCall.error("listed", path) }
@@ -143,8 +145,8 @@ package final class DataDirectory: Sendable {
                     break
                 }
                 var reader = JournalReader(salvages: true)
-                let whole = bytes.withUnsafeBytes { try? reader.read(segment: segment, $0) { _ in } }
-                if whole ?? 0 > 0 { return true }
+                let readableBytes = bytes.withUnsafeBytes { try? reader.read(segment: segment, $0) { _ in } }
+                if let readableBytes, readableBytes > 0 { return true }
             }
         }
         return false
@@ -172,16 +174,16 @@ package final class DataDirectory: Sendable {
         var reader = JournalReader(salvages: salvages)
         let numbers = try segments()
         // Files to truncate once the whole journal has been read: those that end in preallocated zeros, and those that
-        // end in a partly written (torn) batch. `whole` is the number of bytes to keep.
-        var preallocated: [(name: String, whole: Int)] = []
-        var torn: [(name: String, whole: Int)] = []
+        // end in a partly written (torn) batch. `readableBytes` is the number of bytes to keep.
+        var preallocatedFiles: [(name: String, readableBytes: Int)] = []
+        var tornFiles: [(name: String, readableBytes: Int)] = []
         for (index, number) in numbers.enumerated() {
             progress(Progress(segments: index, total: numbers.count))
             let name = file(of: number)
             let bytes = try SystemCall.read(name)
-            let whole: Int
+            let readableBytes: Int
             do throws(JournalDamage) {
-                whole = try bytes.withUnsafeBufferPointer { bytes throws(JournalDamage) in
+                readableBytes = try bytes.withUnsafeBufferPointer { bytes throws(JournalDamage) in
                     try reader.read(segment: number, UnsafeRawBufferPointer(bytes), visit)
                 }
             } catch {
@@ -189,12 +191,12 @@ package final class DataDirectory: Sendable {
             }
             // Unreadable bytes are a torn end only if no whole batch follows them. Otherwise they are damage, which is
             // not cut off, so that the next start finds it too.
-            if whole > 0 { torn.removeAll() }
-            guard whole < bytes.count else { continue }
-            if bytes.withUnsafeBytes({ JournalReader.isZero($0, from: whole) }) {
-                preallocated.append((name, whole))
+            if readableBytes > 0 { tornFiles.removeAll() }
+            guard readableBytes < bytes.count else { continue }
+            if bytes.withUnsafeBytes({ JournalReader.isZero($0, from: readableBytes) }) {
+                preallocatedFiles.append((name, readableBytes))
             } else {
-                torn.append((name, whole))
+                tornFiles.append((name, readableBytes))
             }
         }
         progress(Progress(segments: numbers.count, total: numbers.count))
@@ -206,7 +208,7 @@ package final class DataDirectory: Sendable {
         }
         // A new journal begins at a random position; see `JournalReader.nextBatch`. Positions stay below 2^62.
         if recovered.end == .zero { recovered.end = JournalPosition(UInt64.random(in: 0..<1 << 60)) }
-        for (name, whole) in preallocated + torn { try cut(name, to: whole) }
+        for (name, readableBytes) in preallocatedFiles + tornFiles { try cut(name, to: readableBytes) }
         // The previous process may not have synced everything that it wrote. Sync it now, because everything that was
         // recovered counts as durable from here on.
         for number in numbers { try sync(file(of: number)) }

@@ -24,7 +24,7 @@ package final class FileStorage: Storage, @unchecked Sendable {
     private let preparer = WorkerThread(name: "journal room")
 
     /// The completion handler of the write in progress. Accessed only on the event loop.
-    private var waiting: ((StorageError?) -> Void)?
+    private var pendingCompletion: ((StorageError?) -> Void)?
 
     /// Whether the owner has ended. Nothing is written and no callback is called after that.
     private let isAbandoned = Atomic(false)
@@ -36,7 +36,7 @@ package final class FileStorage: Storage, @unchecked Sendable {
     var unsynced: UnsyncedBytes
 
     /// Only touched on the reader's thread.
-    private let opened: SegmentFiles
+    private let segmentFiles: SegmentFiles
 
     /// Creates a storage in a directory. `post` must run its closure on the owner's event loop. `roomBytes` is the size
     /// of the file that is preallocated for the next segment.
@@ -48,7 +48,7 @@ package final class FileStorage: Storage, @unchecked Sendable {
         self.sync = sync
         self.roomBytes = roomBytes
         self.post = post
-        opened = SegmentFiles(directory)
+        segmentFiles = SegmentFiles(directory)
         unsynced = UnsyncedBytes(syncs: sync == .always)
         prepare()
     }
@@ -61,34 +61,34 @@ package final class FileStorage: Storage, @unchecked Sendable {
 
     /// Writes and syncs on a thread of its own.
     package func write(_ batch: JournalBatch, completed: @escaping (StorageError?) -> Void) {
-        waiting = completed
+        pendingCompletion = completed
         writer.run { [self] in
             let error = carryOut(batch)
             post { [self] in
-                let completed = waiting
-                waiting = nil
+                let completed = pendingCompletion
+                pendingCompletion = nil
                 if !hasEnded { completed?(error) }
             }
         }
     }
 
     /// Removes the segment's file on the reader thread, after all reads that were requested earlier.
-    package func remove(segment: UInt64) { reader.run { [opened] in opened.remove(segment) } }
+    package func remove(segment: UInt64) { reader.run { [segmentFiles] in segmentFiles.remove(segment) } }
 
     /// Reads on a thread of its own.
     package func fetch(_ fetch: JournalFetch, completed: @escaping () -> Void) {
-        read(completed) { [opened, directory] in
+        read(completed) { [segmentFiles, directory] in
             fetch.carryOut(
-                { (segment, offset, target) throws(StorageError) in try opened.read(segment, offset, target) },
+                { (segment, offset, target) throws(StorageError) in try segmentFiles.read(segment, offset, target) },
                 describe: directory.damaged)
         }
     }
 
     /// Reads on a thread of its own.
     package func read(_ contents: SegmentContents, byteCount: Int, completed: @escaping () -> Void) {
-        read(completed) { [opened, directory] in
+        read(completed) { [segmentFiles, directory] in
             contents.carryOut(
-                { () throws(StorageError) in try opened.readAll(contents.segment, byteCount) },
+                { () throws(StorageError) in try segmentFiles.readAll(contents.segment, byteCount) },
                 describe: directory.damaged)
         }
     }
@@ -108,7 +108,7 @@ package final class FileStorage: Storage, @unchecked Sendable {
     /// Stops all writes and callbacks, because the owner has gone. To be called on the owner's loop.
     package func abandon() {
         isAbandoned.store(true, ordering: .releasing)
-        waiting = nil
+        pendingCompletion = nil
     }
 
     /// Waits until all batches have been written, and closes the files. Blocks; nothing may be written afterwards.
@@ -200,21 +200,20 @@ package final class FileStorage: Storage, @unchecked Sendable {
         let sync = sync
         let roomBytes = roomBytes
         preparer.run {
-            guard access(name, F_OK) != 0,
-                directory.freeBytes.map({ $0 / Self.minFreeSpaceFactor >= roomBytes }) ?? true,
-                let file = try? SystemCall.open(draft, O_WRONLY | O_CREAT, doing: "made")
-            else { return }
+            let isAlreadyPrepared = access(name, F_OK) == 0
+            if isAlreadyPrepared { return }
+            if let freeBytes = directory.freeBytes, freeBytes / Self.minFreeSpaceFactor < roomBytes { return }
+            guard let file = try? SystemCall.open(draft, O_WRONLY | O_CREAT, doing: "made") else { return }
             let zeros = [UInt8](repeating: 0, count: min(roomBytes, 1 << 20))
-            var isWhole = true
-            for offset in stride(from: 0, to: roomBytes, by: zeros.count) where isWhole {
-                let written: Void? = zeros.prefix(roomBytes - offset).withUnsafeBytes {
-                    try? SystemCall.write($0, to: file, at: offset, draft)
+            var isComplete = true
+            for offset in stride(from: 0, to: roomBytes, by: zeros.count) where isComplete {
+                isComplete = zeros.prefix(roomBytes - offset).withUnsafeBytes { chunk in
+                    (try? SystemCall.write(chunk, to: file, at: offset, draft)) != nil
                 }
-                isWhole = written != nil
             }
-            if sync == .always { isWhole = isWhole && (try? SystemCall.sync(file, draft)) != nil }
+            if sync == .always, isComplete { isComplete = (try? SystemCall.sync(file, draft)) != nil }
             SystemCall.close(file)
-            if isWhole { rename(draft, name) } else { unlink(draft) }
+            if isComplete { rename(draft, name) } else { unlink(draft) }
         }
     }
 }

@@ -7,7 +7,7 @@ final class SegmentFiles: @unchecked Sendable {
     /// The open files, with the most recently used one last.
     private var files: [(segment: UInt64, file: Int32)] = []
     /// Segments whose files are to be removed, the oldest first.
-    private var unneeded: [UInt64] = []
+    private var segmentsToRemove: [UInt64] = []
 
     init(_ directory: DataDirectory) { self.directory = directory }
 
@@ -29,7 +29,7 @@ final class SegmentFiles: @unchecked Sendable {
         let file = try file(of: segment)
         defer { close(segment) }
         var failure: StorageError?
-        let filled = bytes.withUnsafeMutableBytes { target -> Int in
+        let bytesRead = bytes.withUnsafeMutableBytes { target -> Int in
             do throws(StorageError) {
                 return try SystemCall.read(file, at: 0, into: target, directory.file(of: segment))
             } catch {
@@ -38,14 +38,14 @@ final class SegmentFiles: @unchecked Sendable {
             }
         }
         if let failure { throw failure }
-        return filled == count ? bytes : Array(bytes[..<filled])
+        return bytesRead == count ? bytes : Array(bytes[..<bytesRead])
     }
 
     private func file(of segment: UInt64) throws(StorageError) -> Int32 {
         if let index = files.firstIndex(where: { $0.segment == segment }) {
-            let found = files.remove(at: index)
-            files.append(found)
-            return found.file
+            let entry = files.remove(at: index)
+            files.append(entry)
+            return entry.file
         }
         let file = try SystemCall.open(directory.file(of: segment), O_RDONLY, doing: "read")
         if files.count == Self.maxOpenFiles { SystemCall.close(files.removeFirst().file) }
@@ -56,12 +56,12 @@ final class SegmentFiles: @unchecked Sendable {
     /// Removes a segment's file. Segments must be removed oldest first. If a removal fails, that file and all later
     /// ones stay until the next call, because the next start would treat a gap between segments as damage.
     func remove(_ segment: UInt64) {
-        unneeded.append(segment)
-        while let oldest = unneeded.first {
+        segmentsToRemove.append(segment)
+        while let oldest = segmentsToRemove.first {
             // Close the file first, because the disk space of an open file is not freed.
             close(oldest)
             guard unlink(directory.file(of: oldest)) == 0 || errno == ENOENT else { return }
-            unneeded.removeFirst()
+            segmentsToRemove.removeFirst()
         }
     }
 

@@ -32,11 +32,13 @@ enum SystemCall {
     static func write(
         _ bytes: UnsafeRawBufferPointer, to file: Int32, at offset: Int, _ path: String
     ) throws(StorageError) {
-        var done = 0
-        while done < bytes.count {
-            let written = pwrite(file, bytes.baseAddress.map { $0 + done }, bytes.count - done, off_t(offset + done))
+        var totalWritten = 0
+        while totalWritten < bytes.count {
+            let written = pwrite(
+                file, bytes.baseAddress.map { $0 + totalWritten }, bytes.count - totalWritten,
+                off_t(offset + totalWritten))
             if written > 0 {
-                done += written
+                totalWritten += written
             } else if written == 0 || errno != EINTR {
                 throw error("written", path, written == 0 ? EIO : errno)
             }
@@ -91,7 +93,7 @@ enum SystemCall {
         if end < 0 { throw error("read", path) }
         var bytes = [UInt8](repeating: 0, count: min(Int(end), limit))
         var failure: StorageError?
-        let done = bytes.withUnsafeMutableBytes { target -> Int in
+        let bytesRead = bytes.withUnsafeMutableBytes { target -> Int in
             do throws(StorageError) {
                 return try read(file, at: 0, into: target, path)
             } catch {
@@ -100,19 +102,20 @@ enum SystemCall {
             }
         }
         if let failure { throw failure }
-        return done == bytes.count ? bytes : Array(bytes[..<done])
+        return bytesRead == bytes.count ? bytes : Array(bytes[..<bytesRead])
     }
 
     /// Fills a buffer from an offset in a file; returns the number of bytes read. Throws the system's error.
     static func read(
         _ file: Int32, at offset: Int, into target: UnsafeMutableRawBufferPointer, _ path: String
     ) throws(StorageError) -> Int {
-        var done = 0
-        while done < target.count {
-            let count = pread(file, target.baseAddress.map { $0 + done }, target.count - done, off_t(offset + done))
+        var bytesRead = 0
+        while bytesRead < target.count {
+            let count = pread(
+                file, target.baseAddress.map { $0 + bytesRead }, target.count - bytesRead, off_t(offset + bytesRead))
             if count == 0 { break }
-            if count > 0 { done += count } else if errno != EINTR { throw error("read", path) }
+            if count > 0 { bytesRead += count } else if errno != EINTR { throw error("read", path) }
         }
-        return done
+        return bytesRead
     }
 }

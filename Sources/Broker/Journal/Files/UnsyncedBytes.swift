@@ -6,37 +6,37 @@ struct UnsyncedBytes {
     private let syncs: Bool
     /// The segments created since the node started, all of which a power loss may remove. Used only if `syncs` is
     /// false.
-    private var begun: [UInt64] = []
+    private var newSegments: [UInt64] = []
     /// The latest batch, until it has been synced. Used only if `syncs` is true.
-    private var last: (segment: UInt64, bytes: Range<Int>)?
+    private var unsyncedBatch: (segment: UInt64, bytes: Range<Int>)?
 
     init(syncs: Bool) { self.syncs = syncs }
 
     mutating func written(_ segment: UInt64, _ bytes: Range<Int>) {
         if syncs {
-            last = (segment, bytes)
+            unsyncedBatch = (segment, bytes)
         } else if bytes.lowerBound == 0 {
-            begun.append(segment)
+            newSegments.append(segment)
         }
     }
 
-    mutating func synced() { last = nil }
+    mutating func synced() { unsyncedBatch = nil }
 
     /// Removes the unsynced bytes from the files, which must be closed. At most `torn` bytes of the last batch are
     /// kept. The rest of that batch is overwritten with zeros, like preallocated space.
     func lose(in directory: DataDirectory, keeping torn: Int) throws(StorageError) {
         // Remove the newest segment first, so that an interruption leaves no gap between segments.
-        for segment in begun.reversed() {
+        for segment in newSegments.reversed() {
             let name = directory.file(of: segment)
             // The segment may have been removed already.
             if unlink(name) < 0, errno != ENOENT { throw SystemCall.error("removed", name) }
         }
-        if let last {
-            let name = directory.file(of: last.segment)
+        if let unsyncedBatch {
+            let name = directory.file(of: unsyncedBatch.segment)
             let file = try SystemCall.open(name, O_WRONLY, doing: "opened")
             defer { SystemCall.close(file) }
-            let start = min(last.bytes.lowerBound + max(0, torn), last.bytes.upperBound)
-            let zeros = [UInt8](repeating: 0, count: last.bytes.upperBound - start)
+            let start = min(unsyncedBatch.bytes.lowerBound + max(0, torn), unsyncedBatch.bytes.upperBound)
+            let zeros = [UInt8](repeating: 0, count: unsyncedBatch.bytes.upperBound - start)
             try zeros.withUnsafeBufferPointer { bytes throws(StorageError) in
                 try SystemCall.write(UnsafeRawBufferPointer(bytes), to: file, at: start, name)
             }

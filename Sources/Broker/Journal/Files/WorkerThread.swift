@@ -29,9 +29,9 @@ final class WorkerThread: @unchecked Sendable {
                 if isStopping { return nil }
                 pthread_cond_wait(changed, mutex)
             }
-            let taken = work
+            let steps = work
             work = []
-            return taken
+            return steps
         }
     }
 
@@ -79,10 +79,10 @@ final class WorkerThread: @unchecked Sendable {
     /// Waits for the end of all work that was added. Stopping again does nothing.
     func stop() {
         pthread_mutex_lock(shared.mutex)
-        let isFirst = !shared.isStopping
+        let isFirstStop = !shared.isStopping
         shared.isStopping = true
         pthread_cond_signal(shared.changed)
         pthread_mutex_unlock(shared.mutex)
-        if isFirst { pthread_join(thread.pointee, nil) }
+        if isFirstStop { pthread_join(thread.pointee, nil) }
     }
 }

@@ -30,7 +30,8 @@ public struct Journal {
     public private(set) var location = JournalLocation.none
     /// All records before this location have been written and can be read back.
     public private(set) var readable = JournalLocation.none
-    private var handedEnd = JournalLocation.none
+    /// The location after the batch that was last handed to the storage.
+    private var flushEndLocation = JournalLocation.none
     /// The error after which nothing is written any more.
     package private(set) var failure: StorageError?
     /// The size of each segment that has not been removed, in ascending order of segment number.
@@ -51,7 +52,7 @@ public struct Journal {
         segmentSizes = recovered.segments
         // All recovered records can be read back.
         readable = JournalLocation(segment: segment, offset: 0)
-        handedEnd = readable
+        flushEndLocation = readable
     }
 
     /// Adds a record to ``segment`` and returns the memory for its payload, valid until the next record is added. Call
@@ -59,10 +60,10 @@ public struct Journal {
     @inline(__always)
     public mutating func append(kind: UInt8, byteCount: Int) -> UnsafeMutableRawPointer {
         if gathering.isEmpty { beginBatch() }
-        let before = gathering.byteCount
-        location = JournalLocation(segment: segment, offset: offset &+ before)
+        let bytesBefore = gathering.byteCount
+        location = JournalLocation(segment: segment, offset: offset &+ bytesBefore)
         let payload = gathering.append(kind: kind, byteCount: byteCount)
-        appended = JournalPosition(appended.rawValue + UInt64(gathering.byteCount - before))
+        appended = JournalPosition(appended.rawValue + UInt64(gathering.byteCount - bytesBefore))
         return payload
     }
 
@@ -90,24 +91,26 @@ public struct Journal {
     public var hasUnwritten: Bool { !isWriting && failure == nil && written < appended }
     /// Memory of records that the storage has not written yet, in bytes.
     public var pendingBytes: Int {
-        (gathering.isEmpty ? 0 : gathering.byteCount) + (isWriting && keepsBytes ? handedBytes : 0)
+        let gatheredBytes = gathering.isEmpty ? 0 : gathering.byteCount
+        let bytesBeingWritten = isWriting && keepsBytes ? flushByteCount : 0
+        return gatheredBytes + bytesBeingWritten
     }
-    private var handedBytes = 0
+    private var flushByteCount = 0
     /// Whether something is being written or waits to be.
     public var isBusy: Bool {
         guard failure == nil else { return false }
         return isWriting || durable < appended
     }
     /// The position up to which all records are durable or being written.
-    public var written: JournalPosition { isWriting ? handedOver : durable }
-    private var handedOver = JournalPosition.zero
+    public var written: JournalPosition { isWriting ? flushEndPosition : durable }
+    private var flushEndPosition = JournalPosition.zero
 
     /// Starts a flush and returns the batch to write. Returns nil if a write is in progress or there is nothing to
     /// write.
     package mutating func beginFlush() -> (storage: any Storage, batch: JournalBatch)? {
         guard hasUnwritten else { return nil }
         isWriting = true
-        handedOver = appended
+        flushEndPosition = appended
         let batch = gathering
         gathering = spare ?? JournalBatch()
         spare = nil
@@ -117,9 +120,9 @@ public struct Journal {
                 segment: segment, offset: offset, sequence: sequence,
                 position: appended.rawValue - UInt64(batch.byteCount), durable: durable.rawValue)
             sequence += 1
-            handedBytes = batch.byteCount
+            flushByteCount = batch.byteCount
             offset += batch.byteCount
-            handedEnd = JournalLocation(segment: segment, offset: offset)
+            flushEndLocation = JournalLocation(segment: segment, offset: offset)
             segmentSizes[segmentSizes.count - 1].bytes = offset
         }
         return (storage, batch)
@@ -133,8 +136,8 @@ public struct Journal {
         if let error {
             failure = failure ?? error
         } else {
-            durable = handedOver
-            readable = handedEnd
+            durable = flushEndPosition
+            readable = flushEndLocation
         }
     }
 

@@ -73,13 +73,13 @@ public final class JournalBatch: @unchecked Sendable {
     public func seal() {
         let memory = memory
         let bytes = bytes
-        var place = BatchHeader.byteCount
-        while var record = RecordHeader(bytes, at: place) {
-            let payload = memory + place + RecordHeader.byteCount
+        var recordOffset = BatchHeader.byteCount
+        while var record = RecordHeader(bytes, at: recordOffset) {
+            let payload = memory + recordOffset + RecordHeader.byteCount
             record.checksum = RecordHeader.checksum(
                 of: UnsafeRawBufferPointer(start: payload, count: record.payloadBytes))
-            record.write(to: memory + place)
-            place += record.recordBytes
+            record.write(to: memory + recordOffset)
+            recordOffset += record.recordBytes
         }
         guard var header = BatchHeader(bytes, at: 0) else {
             preconditionFailure("a batch is closed before it is sealed")

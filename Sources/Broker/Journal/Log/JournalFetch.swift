@@ -40,23 +40,25 @@ package final class JournalFetch: @unchecked Sendable {
         _ read: (_ segment: UInt64, _ offset: Int, UnsafeMutableRawBufferPointer) throws(StorageError) -> Int,
         describe: (JournalDamage) -> StorageError
     ) {
-        let order = pieces.indices.sorted { pieces[$0].location < pieces[$1].location }[...]
+        let sortedIndices = pieces.indices.sorted { pieces[$0].location < pieces[$1].location }[...]
         // Group records that lie close together in one segment into runs, and fetch each run with a single read.
-        var runStart = order.startIndex
-        while runStart < order.endIndex {
-            let first = pieces[order[runStart]]
-            var end = Self.end(of: first)
+        var runStart = sortedIndices.startIndex
+        while runStart < sortedIndices.endIndex {
+            let firstPiece = pieces[sortedIndices[runStart]]
+            var endOffset = Self.end(of: firstPiece)
             var runEnd = runStart + 1
-            while runEnd < order.endIndex {
-                let piece = pieces[order[runEnd]]
-                guard piece.location.segment == first.location.segment,
-                    piece.location.offset <= end + Self.gapBytes,
-                    Self.end(of: piece) - first.location.offset <= Self.spanBytes
+            while runEnd < sortedIndices.endIndex {
+                let piece = pieces[sortedIndices[runEnd]]
+                guard piece.location.segment == firstPiece.location.segment,
+                    piece.location.offset <= endOffset + Self.gapBytes,
+                    Self.end(of: piece) - firstPiece.location.offset <= Self.spanBytes
                 else { break }
-                end = max(end, Self.end(of: piece))
+                endOffset = max(endOffset, Self.end(of: piece))
                 runEnd += 1
             }
-            readRun(order[runStart..<runEnd], from: first.location, count: end - first.location.offset, read, describe)
+            readRun(
+                sortedIndices[runStart..<runEnd], from: firstPiece.location,
+                count: endOffset - firstPiece.location.offset, read, describe)
             runStart = runEnd
         }
     }
@@ -73,9 +75,9 @@ package final class JournalFetch: @unchecked Sendable {
         do throws(StorageError) {
             let buffer = try fill(start, count, read)
             for index in indices {
-                let place = pieces[index].location.offset - start.offset
-                pieces[index].found = try found(
-                    pieces[index].location, in: buffer, at: place, read, describe)
+                let offsetInBuffer = pieces[index].location.offset - start.offset
+                pieces[index].found = try findPayload(
+                    pieces[index].location, in: buffer, at: offsetInBuffer, read, describe)
             }
         } catch {
             for index in indices where pieces[index].found == nil { pieces[index].found = .failed(error) }
@@ -100,8 +102,9 @@ package final class JournalFetch: @unchecked Sendable {
         return buffers.count - 1
     }
 
-    private func found(
-        _ location: JournalLocation, in buffer: Int, at place: Int,
+    /// Locates and checks a record in one of the `buffers`.
+    private func findPayload(
+        _ location: JournalLocation, in buffer: Int, at offsetInBuffer: Int,
         _ read: (UInt64, Int, UnsafeMutableRawBufferPointer) throws(StorageError) -> Int,
         _ describe: (JournalDamage) -> StorageError
     ) throws(StorageError) -> Found {
@@ -109,26 +112,26 @@ package final class JournalFetch: @unchecked Sendable {
             .failed(
                 describe(JournalDamage(segment: location.segment, offset: location.offset, reason: reason)))
         }
-        let start = place + RecordHeader.byteCount
-        guard let header = buffers[buffer].withUnsafeBytes({ RecordHeader($0, at: place) }) else {
+        let start = offsetInBuffer + RecordHeader.byteCount
+        guard let header = buffers[buffer].withUnsafeBytes({ RecordHeader($0, at: offsetInBuffer) }) else {
             return damage("the record is missing")
         }
         let count = header.payloadBytes
         guard start + count <= buffers[buffer].count else {
             // The record is longer than expected: it is read again on its own.
-            guard place > 0 || buffers[buffer].count < RecordHeader.byteCount + count,
+            guard offsetInBuffer > 0 || buffers[buffer].count < RecordHeader.byteCount + count,
                 count <= JournalBatch.maxRecordBytes
             else { return damage("a record of \(count) bytes") }
-            let whole = try fill(location, RecordHeader.byteCount + count, read)
-            guard buffers[whole].count == RecordHeader.byteCount + count else {
-                return damage("a record of \(count) bytes of which \(buffers[whole].count) are there")
+            let ownBuffer = try fill(location, RecordHeader.byteCount + count, read)
+            guard buffers[ownBuffer].count == RecordHeader.byteCount + count else {
+                return damage("a record of \(count) bytes of which \(buffers[ownBuffer].count) are there")
             }
-            return try found(location, in: whole, at: 0, read, describe)
+            return try findPayload(location, in: ownBuffer, at: 0, read, describe)
         }
-        let isWhole = buffers[buffer].withUnsafeBytes {
+        let isChecksumValid = buffers[buffer].withUnsafeBytes {
             header.matches(UnsafeRawBufferPointer(rebasing: $0[start..<start + count]))
         }
-        guard isWhole else { return damage("the checksum of a record is wrong") }
+        guard isChecksumValid else { return damage("the checksum of a record is wrong") }
         return .payload(buffer: buffer, start: start, count: count, kind: header.kind)
     }
 

@@ -1,4 +1,4 @@
-/// Where a record lies on the disk: its segment and the byte at which it begins there.
+/// Where a record is stored on disk: its segment and the byte at which it begins there.
 ///
 /// A record's location can change. Code that stores a location must keep that segment from being removed, and must
 /// update the location when compaction moves the record. Later records have greater locations.

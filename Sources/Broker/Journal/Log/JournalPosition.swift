@@ -9,7 +9,7 @@ public struct JournalPosition: Hashable, Comparable, Sendable {
     @inlinable
     public init(_ rawValue: UInt64) { self.rawValue = rawValue }
 
-    /// The beginning.
+    /// The position before the first byte.
     public static let zero = JournalPosition(0)
 
     /// Earlier positions are smaller.

@@ -82,11 +82,11 @@ package struct JournalReader {
     private let salvages: Bool
     /// The first unreadable place after the last complete batch. It is the torn end, unless a later segment has a
     /// complete batch.
-    private var torn: JournalDamage?
+    private var tornEnd: JournalDamage?
     /// The position at which the next batch begins; nil if something before it is missing.
-    private var expected: UInt64?
+    private var expectedPosition: UInt64?
     private var highestDurable: UInt64 = 0
-    private var isFirst = true
+    private var isFirstBatch = true
 
     /// Creates a reader that throws on damage, or skips the damaged bytes if `salvages` is true.
     package init(salvages: Bool = false) { self.salvages = salvages }
@@ -97,35 +97,35 @@ package struct JournalReader {
     package mutating func read(
         segment: UInt64, _ bytes: UnsafeRawBufferPointer, _ visit: (JournalRecord) -> Void
     ) throws(JournalDamage) -> Int {
-        if segment != recovered.lastSegment &+ 1 { expected = nil }
+        if segment != recovered.lastSegment &+ 1 { expectedPosition = nil }
         var offset = 0
-        var whole = 0
+        var readableBytes = 0
         while offset < bytes.count {
             let problem: String
             switch batch(at: offset, of: bytes, segment) {
             case .whole(let header):
-                try follow(header, segment, offset)
-                records(of: header, at: offset, of: bytes, segment, visit)
+                try checkSequenceAndAdvance(header, segment, offset)
+                visitRecords(of: header, at: offset, of: bytes, segment, visit)
                 offset += header.batchBytes
-                whole = offset
+                readableBytes = offset
                 continue
             case .none(let reason): problem = reason
             }
             // Trailing zeros are preallocated space that was never used.
             if Self.isZero(bytes, from: offset) { break }
             let damage = JournalDamage(segment: segment, offset: offset, reason: problem)
-            guard let next = nextBatch(after: offset, of: bytes, segment) else {
-                if torn == nil { torn = damage }
-                expected = nil
+            guard let nextOffset = nextBatch(after: offset, of: bytes, segment) else {
+                if tornEnd == nil { tornEnd = damage }
+                expectedPosition = nil
                 break
             }
             guard salvages else { throw damage }
             recovered.damage.append(damage)
-            offset = next
+            offset = nextOffset
         }
         recovered.lastSegment = segment
-        recovered.segments.append(SegmentSize(segment: segment, bytes: whole))
-        return whole
+        recovered.segments.append(SegmentSize(segment: segment, bytes: readableBytes))
+        return readableBytes
     }
 
     /// The result once all segments have been read.
@@ -133,7 +133,7 @@ package struct JournalReader {
     package mutating func finish() throws(JournalDamage) -> RecoveredJournal {
         if highestDurable > recovered.end.rawValue {
             let damage =
-                torn
+                tornEnd
                 ?? JournalDamage(segment: recovered.lastSegment, offset: 0, reason: "the end of the journal is missing")
             guard salvages else { throw damage }
             recovered.damage.append(damage)
@@ -164,12 +164,14 @@ package struct JournalReader {
     }
 
     /// Checks that a batch directly follows the previous batch, and advances the recovered state past it.
-    private mutating func follow(_ header: BatchHeader, _ segment: UInt64, _ offset: Int) throws(JournalDamage) {
-        if let torn {
-            guard salvages else { throw torn }
-            recovered.damage.append(torn)
-            self.torn = nil
-        } else if !isFirst, header.sequence != recovered.nextSequence, recovered.damage.last?.segment != segment {
+    private mutating func checkSequenceAndAdvance(_ header: BatchHeader, _ segment: UInt64, _ offset: Int)
+        throws(JournalDamage)
+    {
+        if let tornEnd {
+            guard salvages else { throw tornEnd }
+            recovered.damage.append(tornEnd)
+            self.tornEnd = nil
+        } else if !isFirstBatch, header.sequence != recovered.nextSequence, recovered.damage.last?.segment != segment {
             let damage = JournalDamage(
                 segment: segment, offset: offset,
                 reason:
@@ -177,23 +179,23 @@ package struct JournalReader {
             guard salvages else { throw damage }
             recovered.damage.append(damage)
         }
-        isFirst = false
+        isFirstBatch = false
         recovered.nextSequence = header.sequence &+ 1
         recovered.end = JournalPosition(header.position &+ UInt64(header.batchBytes))
-        expected = recovered.end.rawValue
+        expectedPosition = recovered.end.rawValue
         highestDurable = max(highestDurable, header.durable)
     }
 
-    private func records(
+    private func visitRecords(
         of header: BatchHeader, at offset: Int, of bytes: UnsafeRawBufferPointer, _ segment: UInt64,
         _ visit: (JournalRecord) -> Void
     ) {
-        var cursor = offset + BatchHeader.byteCount
-        let throughBatch = UnsafeRawBufferPointer(rebasing: bytes[..<(offset + header.batchBytes)])
+        var recordOffset = offset + BatchHeader.byteCount
+        let bytesToBatchEnd = UnsafeRawBufferPointer(rebasing: bytes[..<(offset + header.batchBytes)])
         for _ in 0..<header.recordCount {
-            guard let record = JournalRecord(in: throughBatch, at: cursor, of: segment) else { return }
+            guard let record = JournalRecord(in: bytesToBatchEnd, at: recordOffset, of: segment) else { return }
             visit(record)
-            cursor += RecordHeader(payloadBytes: record.payload.count, kind: record.kind).recordBytes
+            recordOffset += RecordHeader(payloadBytes: record.payload.count, kind: record.kind).recordBytes
         }
     }
 
@@ -203,15 +205,17 @@ package struct JournalReader {
     /// correct journal position. No client can know that position, because each journal begins at a random position.
     /// The check also avoids computing a checksum at the wrong offsets.
     private func nextBatch(after offset: Int, of bytes: UnsafeRawBufferPointer, _ segment: UInt64) -> Int? {
-        var cursor = offset + 8
-        while cursor + BatchHeader.byteCount <= bytes.count {
-            if let header = BatchHeader(bytes, at: cursor),
-                expected.map({ header.position == $0 &+ UInt64(cursor - offset) }) ?? true,
-                case .whole = batch(at: cursor, of: bytes, segment)
+        // Batches begin at multiples of 8 bytes.
+        var candidateOffset = offset + 8
+        while candidateOffset + BatchHeader.byteCount <= bytes.count {
+            let candidatePosition = expectedPosition.map { $0 &+ UInt64(candidateOffset - offset) }
+            if let header = BatchHeader(bytes, at: candidateOffset),
+                candidatePosition == nil || header.position == candidatePosition,
+                case .whole = batch(at: candidateOffset, of: bytes, segment)
             {
-                return cursor
+                return candidateOffset
             }
-            cursor += 8
+            candidateOffset += 8
         }
         return nil
     }

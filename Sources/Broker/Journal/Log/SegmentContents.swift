@@ -3,7 +3,7 @@ package final class SegmentContents: @unchecked Sendable {
     package let segment: UInt64
     private var bytes: [UInt8] = []
     /// Where each record's header begins.
-    private var records: [UInt32] = []
+    private var recordOffsets: [UInt32] = []
     /// The first reason why a part could not be read; nil if all of it could.
     package private(set) var failure: StorageError?
 
@@ -24,7 +24,7 @@ package final class SegmentContents: @unchecked Sendable {
         do throws(JournalDamage) {
             _ = try bytes.withUnsafeBufferPointer { bytes throws(JournalDamage) in
                 try reader.read(segment: segment, UnsafeRawBufferPointer(bytes)) {
-                    records.append(UInt32(truncatingIfNeeded: $0.location.offset))
+                    recordOffsets.append(UInt32(truncatingIfNeeded: $0.location.offset))
                 }
             }
         } catch {
@@ -34,11 +34,11 @@ package final class SegmentContents: @unchecked Sendable {
     }
 
     /// The number of records that could be read.
-    package var recordCount: Int { records.count }
+    package var recordCount: Int { recordOffsets.count }
 
     /// Calls `body` with a record, valid during the call.
     package func withRecord<Value>(_ index: Int, _ body: (JournalRecord) -> Value) -> Value {
-        let offset = Int(records[index])
+        let offset = Int(recordOffsets[index])
         return bytes.withUnsafeBytes { bytes in
             guard let record = JournalRecord(in: bytes, at: offset, of: segment) else {
                 preconditionFailure("`carryOut` has read this record")

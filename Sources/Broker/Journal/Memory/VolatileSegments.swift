@@ -79,6 +79,7 @@ public final class VolatileSegments {
     /// Makes room for a record of `byteCount` bytes, held by one reference. The bytes are not initialised.
     @inlinable
     public func allocate(_ byteCount: Int) -> RecordPosition {
+        // Round up to a multiple of 8 bytes.
         let size = (byteCount + Self.headerBytes + 7) & ~7
         if segments[active].used + size > segments[active].capacity { makeRoom(size) }
         let slot = active
@@ -152,16 +153,16 @@ public final class VolatileSegments {
     /// Copies a lone record into the segment for relocated records, and drops one reference to the original. The copy
     /// has one reference.
     public func relocate(_ record: RecordPosition) -> RecordPosition {
-        let old = bytes(of: record)
-        let size = (old - Self.headerBytes).load(as: Header.self).size
+        let source = bytes(of: record)
+        let size = (source - Self.headerBytes).load(as: Header.self).size
         let slot = relocationSegment(for: size)
         let offset = segments[slot].used
         segments[slot].used = offset + size
         segments[slot].live += size
         let relocated = RecordPosition(segment: slot, offset: offset)
-        let new = bytes(of: relocated)
-        (new - Self.headerBytes).storeBytes(of: Header(size: size), as: Header.self)
-        new.copyMemory(from: old, byteCount: size - Self.headerBytes)
+        let destination = bytes(of: relocated)
+        (destination - Self.headerBytes).storeBytes(of: Header(size: size), as: Header.self)
+        destination.copyMemory(from: source, byteCount: size - Self.headerBytes)
         release(record)
         return relocated
     }
@@ -190,10 +191,10 @@ public final class VolatileSegments {
 
     private func newSlot() -> Int {
         if slotCount == slotCapacity {
-            let grown = UnsafeMutablePointer<Segment>.allocate(capacity: slotCapacity * 2)
-            grown.moveInitialize(from: segments, count: slotCount)
+            let largerTable = UnsafeMutablePointer<Segment>.allocate(capacity: slotCapacity * 2)
+            largerTable.moveInitialize(from: segments, count: slotCount)
             segments.deallocate()
-            segments = grown
+            segments = largerTable
             slotCapacity *= 2
         }
         slotCount += 1

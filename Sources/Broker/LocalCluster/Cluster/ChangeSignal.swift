@@ -49,9 +49,10 @@ final class AsyncLock: Sendable {
     func enter() async {
         await withCheckedContinuation { continuation in
             let isFree = state.withLock { state in
-                if state.isTaken { state.waiting.append(continuation) }
-                defer { state.isTaken = true }
-                return !state.isTaken
+                let wasFree = !state.isTaken
+                if !wasFree { state.waiting.append(continuation) }
+                state.isTaken = true
+                return wasFree
             }
             if isFree { continuation.resume() }
         }
@@ -59,7 +60,8 @@ final class AsyncLock: Sendable {
 
     func leave() {
         let next = state.withLock { state -> CheckedContinuation<Void, Never>? in
-            guard state.waiting.isEmpty else { return state.waiting.removeFirst() }
+            // The lock passes directly to the next task, so it stays taken.
+            if !state.waiting.isEmpty { return state.waiting.removeFirst() }
             state.isTaken = false
             return nil
         }

@@ -31,6 +31,7 @@ final class ClusterLinks: Sendable {
 
     var all: [Link] { state.withLock { $0.links } }
 
+    /// A node's number together with its inbox.
     private func end(_ number: UInt32) -> (UInt32, PeerInbox) { (number, inboxes[Int(number) - 1]) }
 
     // MARK: Nodes
@@ -59,10 +60,10 @@ final class ClusterLinks: Sendable {
     func change(_ matches: (Link) -> Bool, _ body: (inout Link) -> Void) {
         state.withLock { state in
             for index in state.links.indices where matches(state.links[index]) {
-                let before = state.links[index].delay
+                let previousDelay = state.links[index].delay
                 body(&state.links[index])
                 let link = state.links[index]
-                if link.isOpen, link.delay != before {
+                if link.isOpen, link.delay != previousDelay {
                     PeerInbox.delay(end(link.ends.0), end(link.ends.1), by: link.delay)
                 }
                 updateOpenState(index, &state)
@@ -84,9 +85,10 @@ final class ClusterLinks: Sendable {
     /// Opens the link if both nodes run and it is not cut; closes it otherwise.
     private func updateOpenState(_ index: Int, _ state: inout State, stopped: UInt32? = nil) {
         let link = state.links[index]
-        let isWanted = !link.isCut && state.isAlive[Int(link.ends.0) - 1] && state.isAlive[Int(link.ends.1) - 1]
-        guard isWanted != link.isOpen else { return }
-        guard isWanted else { return close(index, &state, stopped: stopped) }
+        let areBothAlive = state.isAlive[Int(link.ends.0) - 1] && state.isAlive[Int(link.ends.1) - 1]
+        let shouldBeOpen = areBothAlive && !link.isCut
+        guard shouldBeOpen != link.isOpen else { return }
+        guard shouldBeOpen else { return close(index, &state, stopped: stopped) }
         state.lastOpening += 1
         state.links[index].isOpen = true
         PeerInbox.open(end(link.ends.0), end(link.ends.1), opening: state.lastOpening, delay: link.delay)

@@ -49,9 +49,9 @@ final class ClusterListener {
 
     private func updatePort() {
         if let driver, channel == nil, !isOpening { return open(driver) }
-        guard driver == nil, let closing = channel else { return }
+        guard driver == nil, let openChannel = channel else { return }
         channel = nil
-        closing.close(promise: nil)
+        openChannel.close(promise: nil)
         changed()
     }
 
@@ -59,19 +59,19 @@ final class ClusterListener {
         isOpening = true
         let host = port.reserved.host
         let number = port.reserved.port
-        let bound = NIOLoopBound(self, eventLoop: eventLoop)
+        let listener = NIOLoopBound(self, eventLoop: eventLoop)
         AMQPListener.bind(host: host, port: number, tls: port.tls, driver: driver).hop(to: eventLoop).whenComplete {
             result in
-            bound.value.opened(result, for: driver)
+            listener.value.opened(result, for: driver)
         }
     }
 
-    private func opened(_ result: Result<any NIOCore.Channel, any Error>, for opened: NodeDriver) {
+    private func opened(_ result: Result<any NIOCore.Channel, any Error>, for openingDriver: NodeDriver) {
         isOpening = false
         switch result {
         case .success(let channel):
             // The node may have ended meanwhile, or been started again.
-            guard driver === opened else {
+            guard driver === openingDriver else {
                 channel.close(promise: nil)
                 return updatePort()
             }
@@ -81,8 +81,8 @@ final class ClusterListener {
         case .failure(let error):
             failure = ListenError(host: port.reserved.host, port: port.reserved.port, error)
             changed()
-            let bound = NIOLoopBound(self, eventLoop: eventLoop)
-            eventLoop.scheduleTask(in: Self.retryDelay) { bound.value.updatePort() }
+            let listener = NIOLoopBound(self, eventLoop: eventLoop)
+            eventLoop.scheduleTask(in: Self.retryDelay) { listener.value.updatePort() }
         }
     }
 }

@@ -109,7 +109,7 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
         let driver = NodeDriver(eventLoop: eventLoop)
         let ends = LinkEnds(number, inboxes, links) { [unowned driver] in driver.now }
         driver.beforeTick = { [unowned self, ends] node, now in
-            if let next = ends.deliver(to: node, now: now) { deliverLater(at: next) }
+            if let nextArrival = ends.deliver(to: node, now: now) { deliverLater(at: nextArrival) }
         }
         driver.afterTick = { [unowned self] node in updateServingState(at: node) }
         let summary = try driver.start(
@@ -123,9 +123,9 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
         recorder.watch(watched.withLock { $0 }, in: driver.node)
         self.driver = driver
         update { $0.phase = .running }
-        let failed = diskFailed
+        let reportDiskFailure = diskFailed
         Task {
-            if let error = await driver.awaitStorageFailure() { failed(error) }
+            if let error = await driver.awaitStorageFailure() { reportDiskFailure(error) }
         }
         driver.tick()
         return summary

@@ -13,13 +13,14 @@ final class PauseGate: @unchecked Sendable {
             while steps.isEmpty { condition.wait() }
             let step = steps.removeFirst()
             condition.unlock()
-            guard step() else { continue }
+            let mayResume = step()
+            guard mayResume else { continue }
             // Steps that were added meanwhile must still run: their callers wait.
             condition.lock()
-            let rest = steps
+            let remainingSteps = steps
             steps = []
             condition.unlock()
-            for step in rest { _ = step() }
+            for step in remainingSteps { _ = step() }
             return
         }
     }

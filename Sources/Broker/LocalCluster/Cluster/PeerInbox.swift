@@ -86,24 +86,24 @@ final class PeerInbox: Sendable {
         state.withLock { state in
             guard state.isWakeDue || state.lanes.contains(where: { !$0.parcels.isEmpty }) else { return ([], nil) }
             state.isWakeDue = false
-            var taken: [Parcel] = []
-            var next: UInt64?
+            var dueParcels: [Parcel] = []
+            var nextArrival: UInt64?
             for index in state.lanes.indices where !state.lanes[index].parcels.isEmpty {
-                let waiting = state.lanes[index].parcels
-                let count = waiting.firstIndex { $0.due > now } ?? waiting.count
-                taken += waiting[..<count]
-                for parcel in waiting[..<count] {
+                let laneParcels = state.lanes[index].parcels
+                let dueCount = laneParcels.firstIndex { $0.due > now } ?? laneParcels.count
+                dueParcels += laneParcels[..<dueCount]
+                for parcel in laneParcels[..<dueCount] {
                     if case .bytes(let bytes) = parcel.content { state.lanes[index].byteCount -= bytes.count }
                 }
-                state.lanes[index].parcels.removeFirst(count)
-                if count < waiting.count { next = min(next ?? .max, waiting[count].due) }
+                state.lanes[index].parcels.removeFirst(dueCount)
+                if dueCount < laneParcels.count { nextArrival = min(nextArrival ?? .max, laneParcels[dueCount].due) }
             }
-            return (taken, next)
+            return (dueParcels, nextArrival)
         }
     }
 
-    /// Opens the link at both ends at once, so that neither node can send before the other can receive. Returns after
-    /// both were told.
+    /// Opens the link at both ends at once, so that neither node can send before the other can receive. Each node
+    /// receives an `opened` parcel.
     static func open(_ one: (UInt32, PeerInbox), _ other: (UInt32, PeerInbox), opening: UInt64, delay: UInt64) {
         change(one, other) { lane, peer in
             // Append instead of replacing, because the lane may still hold the `reset` parcel of the previous opening.
@@ -118,13 +118,13 @@ final class PeerInbox: Sendable {
     static func close(_ one: (UInt32, PeerInbox), _ other: (UInt32, PeerInbox), stopped: UInt32? = nil) {
         change(one, other) { lane, peer in
             guard lane.opening != 0 else { return }
-            guard peer == stopped else {
+            if peer == stopped {
+                lane.opening = 0
+                lane.parcels.append(Parcel(from: peer, content: .stopped, due: 0))
+            } else {
                 lane = Lane()
                 lane.parcels = [Parcel(from: peer, content: .reset, due: 0)]
-                return
             }
-            lane.opening = 0
-            lane.parcels.append(Parcel(from: peer, content: .stopped, due: 0))
         }
     }
 
@@ -146,17 +146,18 @@ final class PeerInbox: Sendable {
     private static func change(
         _ one: (UInt32, PeerInbox), _ other: (UInt32, PeerInbox), _ body: (inout Lane, _ peer: UInt32) -> Void
     ) {
-        let (low, high) = one.0 < other.0 ? (one, other) : (other, one)
-        let (wakeLow, wakeHigh) = low.1.state.withLock { lowState in
-            let wakeHigh = high.1.state.withLock { highState in
-                body(&highState.lanes[Int(low.0) - 1], low.0)
-                body(&lowState.lanes[Int(high.0) - 1], high.0)
+        let (lowNode, lowInbox) = one.0 < other.0 ? one : other
+        let (highNode, highInbox) = one.0 < other.0 ? other : one
+        let (wakeLow, wakeHigh) = lowInbox.state.withLock { lowState in
+            let wakeHigh = highInbox.state.withLock { highState in
+                body(&highState.lanes[Int(lowNode) - 1], lowNode)
+                body(&lowState.lanes[Int(highNode) - 1], highNode)
                 return highState.takeWake()
             }
             return (lowState.takeWake(), wakeHigh)
         }
-        if wakeLow { low.1.wake() }
-        if wakeHigh { high.1.wake() }
+        if wakeLow { lowInbox.wake() }
+        if wakeHigh { highInbox.wake() }
     }
 }
 

@@ -4,7 +4,7 @@ internal import Synchronization
 /// waiting forever.
 final class PendingAsks: Sendable {
     private struct State {
-        var last: UInt64 = 0
+        var lastNumber: UInt64 = 0
         var pending: [UInt64: @Sendable () -> Void] = [:]
     }
 
@@ -15,13 +15,13 @@ final class PendingAsks: Sendable {
         _ continuation: CheckedContinuation<Value?, Never>
     ) -> @Sendable (Value?) -> Void {
         let number = state.withLock { state in
-            state.last += 1
-            state.pending[state.last] = { continuation.resume(returning: nil) }
-            return state.last
+            state.lastNumber += 1
+            state.pending[state.lastNumber] = { continuation.resume(returning: nil) }
+            return state.lastNumber
         }
         return { [self] value in
-            let isFirst = state.withLock { $0.pending.removeValue(forKey: number) != nil }
-            if isFirst { continuation.resume(returning: value) }
+            let wasPending = state.withLock { $0.pending.removeValue(forKey: number) != nil }
+            if wasPending { continuation.resume(returning: value) }
         }
     }
 

@@ -15,7 +15,7 @@ package final class ReservedPort: Sendable {
     /// Reserves a port; 0 means any free one.
     /// - Throws: ``ListenError`` if the port cannot be reserved.
     package init(host: String, port: Int) throws {
-        func failed(_ code: Int32) -> ListenError {
+        func listenError(_ code: Int32) -> ListenError {
             ListenError(host: host, port: port, isTaken: code == EADDRINUSE, reason: String(cString: strerror(code)))
         }
         let address: SocketAddress
@@ -30,7 +30,7 @@ package final class ReservedPort: Sendable {
             let kind = SOCK_STREAM
         #endif
         let descriptor = address.withSockAddr { sockaddr, _ in makeSocket(Int32(sockaddr.pointee.sa_family), kind) }
-        guard descriptor >= 0 else { throw failed(errno) }
+        guard descriptor >= 0 else { throw listenError(errno) }
         var yes: Int32 = 1
         _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
         setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<Int32>.size))
@@ -38,7 +38,7 @@ package final class ReservedPort: Sendable {
         guard bindResult == 0, let number = Self.port(of: descriptor) else {
             let code = errno
             closeSocket(descriptor)
-            throw failed(code)
+            throw listenError(code)
         }
         socket = descriptor
         self.host = address.ipAddress ?? host

@@ -8,15 +8,15 @@ extension RunningCluster: ClusterAccess {
     package var members: [ClusterMemberAccess] {
         nodes.map { node in
             let state = node.state
+            let openPorts = state.isListening ? node.ports : []
+            let listeners = openPorts.map { port in
+                Listener(
+                    node: node.name, protocol: AMQPListener.protocolName(isEncrypted: port.isEncrypted),
+                    ipAddress: port.reserved.host, port: port.reserved.port)
+            }
             return ClusterMemberAccess(
                 name: node.name, loop: node, isReachable: state.phase == .running, knowsObjects: state.knowsObjects,
-                listeners: state.isListening
-                    ? node.ports.map {
-                        Listener(
-                            node: node.name, protocol: AMQPListener.protocolName(isEncrypted: $0.isEncrypted),
-                            ipAddress: $0.reserved.host, port: $0.reserved.port)
-                    }
-                    : [])
+                listeners: listeners)
         }
     }
 

@@ -84,9 +84,9 @@ extension RunningCluster: FaultInjecting {
     private func inject(
         _ fault: LinkFault, into one: LocalNode, _ other: LocalNode
     ) throws(EndpointError) {
-        let between = "\(one.name) – \(other.name)"
+        let linkName = "\(one.name) – \(other.name)"
         guard one !== other else {
-            throw .refused("\(fault.rawValue) the link \(between)", reason: "a link has two ends")
+            throw .refused("\(fault.rawValue) the link \(linkName)", reason: "a link has two ends")
         }
         links.change({ $0.has(one.number, other.number) }) { link in
             switch fault {

@@ -39,17 +39,17 @@ extension RunningCluster: TimelineRecording {
         // time yet, or a time later than `now`.
         let watchedSince = watchedSince.withLock { $0 }
         var queues: [ClusterTimeline.Queue] = []
-        let watched = readings.first?.confirms.map(\.queue) ?? []
-        let views = await views(of: watched)
-        for (id, described) in zip(watched, describe(watched, in: views)) {
-            var queue = described
+        let watchedQueues = readings.first?.confirms.map(\.queue) ?? []
+        let views = await views(of: watchedQueues)
+        for (id, description) in zip(watchedQueues, describe(watchedQueues, in: views)) {
+            var queue = description
             for reading in readings {
-                for (other, counts) in reading.confirms where other == id { queue.add(counts) }
+                for (countedQueue, counts) in reading.confirms where countedQueue == id { queue.add(counts) }
             }
             // Leave out the time before the queue was watched: zeros would say that nothing was confirmed.
-            let first = max(start, TimelineReading.start(from: watchedSince[id] ?? now))
-            queue.start = first.milliseconds
-            let unwatchedBuckets = Int(first.milliseconds(since: start)) / ClusterTimeline.bucketMilliseconds
+            let queueStart = max(start, TimelineReading.start(from: watchedSince[id] ?? now))
+            queue.start = queueStart.milliseconds
+            let unwatchedBuckets = Int(queueStart.milliseconds(since: start)) / ClusterTimeline.bucketMilliseconds
             queue.confirms = Array(queue.confirms.dropFirst(unwatchedBuckets))
             queues.append(queue)
         }
@@ -70,10 +70,10 @@ extension RunningCluster: TimelineRecording {
 
     /// The views of all serving nodes; if none serves, of all running nodes.
     private func views(of ids: [QueueID]) async -> [View] {
-        let running = nodes.filter { $0.state.phase == .running }
-        let serving = running.filter(\.state.isServing)
+        let runningNodes = nodes.filter { $0.state.phase == .running }
+        let servingNodes = runningNodes.filter(\.state.isServing)
         var views: [View] = []
-        for node in serving.isEmpty ? running : serving {
+        for node in servingNodes.isEmpty ? runningNodes : servingNodes {
             let name = node.name
             let view: View? = await node.ask { node, reply in
                 reply(View(node: name, leadsMetadata: node.leadsMetadata, queues: ids.map(node.timelineQueue)))
@@ -85,15 +85,16 @@ extension RunningCluster: TimelineRecording {
 
     /// Describes each watched queue as the best-informed node sees it.
     private func describe(_ ids: [QueueID], in views: [View]) -> [ClusterTimeline.Queue] {
-        let running = nodes.filter { $0.state.phase == .running }
+        let runningNodes = nodes.filter { $0.state.phase == .running }
         return ids.enumerated().map { index, id in
             let views = views.compactMap { view in view.queues[index].map { (node: view.node, queue: $0) } }
             // Prefer the leader's own view, because it is the first to know that it leads. Next prefer any node that
             // knows a leader, because a node without a replica of a quorum queue never does.
-            let best =
-                views.first { $0.node == $0.queue.leader } ?? views.first { $0.queue.leader != nil } ?? views.first
-            var queue = best?.queue ?? ClusterTimeline.Queue(vhost: id.vhost, name: id.name, type: .classic)
-            queue.online = queue.members.filter { name in running.contains { $0.name == name } }
+            let leadersView = views.first { $0.node == $0.queue.leader }
+            let viewWithLeader = views.first { $0.queue.leader != nil }
+            let bestView = leadersView ?? viewWithLeader ?? views.first
+            var queue = bestView?.queue ?? ClusterTimeline.Queue(vhost: id.vhost, name: id.name, type: .classic)
+            queue.online = queue.members.filter { name in runningNodes.contains { $0.name == name } }
             if let leader = queue.leader, !queue.online.contains(leader) { queue.leader = nil }
             return queue
         }
@@ -102,47 +103,46 @@ extension RunningCluster: TimelineRecording {
     /// Merges all events into one list in time order. Several nodes report the loss of the same leader: this becomes
     /// one event, with the sum of their waiting publishes.
     private static func merge(
-        _ own: [ClusterTimeline.Event], _ readings: [TimelineReading], of queues: [ClusterTimeline.Queue],
+        _ clusterEvents: [ClusterTimeline.Event], _ readings: [TimelineReading], of queues: [ClusterTimeline.Queue],
         metadataLeader: String?
     ) -> [ClusterTimeline.Event] {
-        var merged: [(event: ClusterTimeline.Event, waiting: Int)] = []
-        let all = readings.flatMap(\.events).sorted {
+        var mergedReports: [(event: ClusterTimeline.Event, waiting: Int)] = []
+        let reports = readings.flatMap(\.events).sorted {
             ($0.event.at, $0.event.node) < ($1.event.at, $1.event.node)
         }
-        for (index, seen) in all.enumerated() {
-            let event = seen.event
+        for (index, report) in reports.enumerated() {
+            let event = report.event
             if event.kind == .leaderLost {
                 // A node that is cut off reports that it lost the leader. Ignore this if that leader is still in charge
                 // and no election followed.
-                let leader =
+                let currentLeader =
                     event.queue == nil
                     ? metadataLeader
                     : queues.first { $0.name.exact == event.queue.exact && $0.vhost.exact == event.vhost.exact }?.leader
-                let isElected = all[index...].contains {
+                let didElectionFollow = reports[index...].contains {
                     $0.event.kind == .leaderElected && $0.event.hasSameQueue(as: event)
                 }
-                if leader == event.node, !isElected { continue }
+                if currentLeader == event.node, !didElectionFollow { continue }
             }
-            let sameLossIndex = merged.lastIndex { earlier, _ in
+            let sameLossIndex = mergedReports.lastIndex { earlier, _ in
                 guard event.kind == .leaderLost, earlier.kind == .leaderLost else { return false }
                 let isSameLeader =
                     earlier.hasSameQueue(as: event) && earlier.node == event.node && earlier.term == event.term
                 return isSameLeader && event.at - earlier.at < sameLossMilliseconds
             }
             if let sameLossIndex {
-                merged[sameLossIndex].waiting += seen.waitingPublishes
+                mergedReports[sameLossIndex].waiting += report.waitingPublishes
             } else {
-                merged.append((event, seen.waitingPublishes))
+                mergedReports.append((event, report.waitingPublishes))
             }
         }
-        let allEvents =
-            own + consequences(of: own, for: queues)
-            + merged.map { event, waiting in
-                guard waiting > 0 else { return event }
-                var event = event
-                event.text = waiting == 1 ? "1 publish waits" : "\(waiting) publishes wait"
-                return event
-            }
+        let nodeEvents = mergedReports.map { event, waiting -> ClusterTimeline.Event in
+            guard waiting > 0 else { return event }
+            var event = event
+            event.text = waiting == 1 ? "1 publish waits" : "\(waiting) publishes wait"
+            return event
+        }
+        let allEvents = clusterEvents + consequences(of: clusterEvents, for: queues) + nodeEvents
         return allEvents.sorted { ($0.at, $0.node) < ($1.at, $1.node) }
     }
 
@@ -150,8 +150,10 @@ extension RunningCluster: TimelineRecording {
     private static func consequences(
         of events: [ClusterTimeline.Event], for queues: [ClusterTimeline.Queue]
     ) -> [ClusterTimeline.Event] {
-        queues.filter { $0.type == .classic && $0.members.count == 1 }.flatMap { queue in
-            events.filter { [$0.node] == queue.members }.compactMap { event in
+        let unreplicatedQueues = queues.filter { $0.type == .classic && $0.members.count == 1 }
+        return unreplicatedQueues.flatMap { queue in
+            let homeNodeEvents = events.filter { $0.node == queue.members.first }
+            return homeNodeEvents.compactMap { event -> ClusterTimeline.Event? in
                 var consequence = ClusterTimeline.Event(
                     at: event.at, kind: .available, node: event.node, vhost: queue.vhost, queue: queue.name)
                 switch event.kind {

@@ -28,14 +28,14 @@ package final class RunningCluster: Sendable {
     let changeLock = AsyncLock()
     let changes = ChangeSignal()
     private let directory: ClusterDirectory
-    private let temporary: TemporaryDataDirectory?
+    private let temporaryDirectory: TemporaryDataDirectory?
     private let hasStopped = Mutex(false)
     /// Whether all nodes have served once. Later starts are requested by a user, so the timeline marks them as
     /// injected.
     private let hasStarted = Mutex(false)
     /// The nodes that have served clients at some time.
-    private let served = Mutex<Set<String>>([])
-    private let (nodeChanges, nodeChangesEnd) = AsyncStream<(node: Int, isAlive: Bool)>.makeStream()
+    private let nodesThatHaveServed = Mutex<Set<String>>([])
+    private let (nodeChanges, nodeChangesContinuation) = AsyncStream<(node: Int, isAlive: Bool)>.makeStream()
     private let trouble: @Sendable (String) -> Void
     /// Counts messages on the client side, for the timeline.
     let clients = Mutex<(@Sendable () -> ClusterTimeline.Clients)?>(nil)
@@ -50,8 +50,8 @@ package final class RunningCluster: Sendable {
     ) throws {
         self.options = options
         self.trouble = trouble
-        temporary = options.data == nil ? try TemporaryDataDirectory() : nil
-        let data = options.data ?? DataOptions(path: temporary?.path ?? "")
+        temporaryDirectory = options.data == nil ? try TemporaryDataDirectory() : nil
+        let data = options.data ?? DataOptions(path: temporaryDirectory?.path ?? "")
         do {
             var template = template
             if options.data == nil { template.segmentBytes = min(template.segmentBytes, Self.temporarySegmentBytes) }
@@ -64,7 +64,7 @@ package final class RunningCluster: Sendable {
                     UInt32(index + 1), name: name, ports: try options.reservePorts(of: index), settings: settings)
             }
         } catch {
-            temporary?.remove()
+            temporaryDirectory?.remove()
             throw error
         }
         inboxes = nodes.map { node in PeerInbox(nodes: options.nodes) { [unowned node] in node.wake() } }
@@ -97,14 +97,15 @@ package final class RunningCluster: Sendable {
             try? await cluster.stop()
             throw error
         }
+        // Wait until each node has opened its ports or has failed.
         await cluster.changes.wait {
             cluster.nodes.allSatisfy {
                 $0.state.isListening || $0.state.listenFailure != nil || $0.state.phase == .dead
             }
         }
-        if let failed = cluster.nodes.first(where: { !$0.state.isListening }) {
-            let failure = failed.state.listenFailure
-            let port = failed.ports[0].reserved
+        if let failedNode = cluster.nodes.first(where: { !$0.state.isListening }) {
+            let failure = failedNode.state.listenFailure
+            let port = failedNode.ports[0].reserved
             try? await cluster.stop()
             throw failure
                 ?? ListenError(
@@ -123,9 +124,9 @@ package final class RunningCluster: Sendable {
     /// Throws if half of the nodes or more have lost the cluster's metadata. They cannot vote, so the others would wait
     /// for a majority forever.
     private func checkMajority() throws(StorageError) {
-        let lost = zip(options.names, recovered).filter { $1.lostMetadata > 0 }
-        guard 2 * lost.count >= options.nodes else { return }
-        let names = lost.map { LocalNodeSettings.directoryName($0.0) }.joined(separator: ", ")
+        let damagedNodes = zip(options.names, recovered).filter { _, summary in summary.lostMetadata > 0 }
+        guard 2 * damagedNodes.count >= options.nodes else { return }
+        let names = damagedNodes.map { name, _ in LocalNodeSettings.directoryName(name) }.joined(separator: ", ")
         throw StorageError(
             "\(directory.path) cannot be started: a damaged node gets what the cluster has agreed upon from the others, and for "
                 + "that more than half must be whole. Restore from a copy: \(names).")
@@ -147,12 +148,12 @@ package final class RunningCluster: Sendable {
     ) async throws {
         let summary = try await node.start(links, inboxes, progress: progress)
         if let summary { summaries.withLock { $0.append(summary) } }
-        nodeChangesEnd.yield((node: Int(node.number) - 1, isAlive: true))
+        nodeChangesContinuation.yield((node: Int(node.number) - 1, isAlive: true))
     }
 
     /// Tells the reader of `changesOfNodes` that a node has ended.
     func hasEnded(_ node: LocalNode) {
-        nodeChangesEnd.yield((node: Int(node.number) - 1, isAlive: false))
+        nodeChangesContinuation.yield((node: Int(node.number) - 1, isAlive: false))
     }
 
     private func nodeChanged(_ node: LocalNode, _ before: LocalNode.View, _ now: LocalNode.View) {
@@ -162,7 +163,7 @@ package final class RunningCluster: Sendable {
                 timeline.note(.nodeUp, node.name, isInjected: hasStarted.withLock { $0 }, text: "started")
             }
             if now.isServing, !before.isServing {
-                let isFirst = served.withLock { $0.insert(node.name).inserted }
+                let isFirst = nodesThatHaveServed.withLock { $0.insert(node.name).inserted }
                 timeline.note(.nodeServing, node.name, text: isFirst ? "accepts clients" : "")
             }
             if before.isServing, !now.isServing, now.isInMinority { timeline.note(.minority, node.name) }
@@ -215,18 +216,15 @@ package final class RunningCluster: Sendable {
     package func stop() async throws {
         await changeLock.enter()
         defer { changeLock.leave() }
-        let isFirst = hasStopped.withLock { hasStopped in
-            defer { hasStopped = true }
-            return !hasStopped
-        }
-        guard isFirst else { return }
+        let wasStopped = hasStopped.withLock { exchange(&$0, with: true) }
+        if wasStopped { return }
         var failure: (any Error)?
         for node in nodes {
             do { try await stop(node) } catch { failure = failure ?? error }
         }
         for node in nodes { try? await node.group.shutdownGracefully() }
-        nodeChangesEnd.finish()
-        temporary?.remove()
+        nodeChangesContinuation.finish()
+        temporaryDirectory?.remove()
         if let failure { throw failure }
     }
 
@@ -249,11 +247,11 @@ package final class RunningCluster: Sendable {
         links.ended(node.number)
         defer { hasEnded(node) }
         guard let files else { return nil }
-        let torn = Int.random(in: 0...Self.maxTornBytes)
+        let tornBytes = Int.random(in: 0...Self.maxTornBytes)
         return await withCheckedContinuation { continuation in
             DispatchQueue.global().async {
                 do throws(StorageError) {
-                    if losesPower { try files.losePower(torn: torn) } else { files.crash() }
+                    if losesPower { try files.losePower(torn: tornBytes) } else { files.crash() }
                     continuation.resume(returning: nil)
                 } catch {
                     continuation.resume(returning: error)
@@ -271,19 +269,19 @@ package final class RunningCluster: Sendable {
 struct AnyNodeLoop: NodeLoop {
     let nodes: [LocalNode]
 
-    private var best: LocalNode? {
+    private var bestNode: LocalNode? {
         nodes.first { $0.state.phase == .running && $0.state.isServing } ?? nodes.first(where: \.state.knowsObjects)
             ?? nodes.first { $0.state.phase == .running }
     }
 
     func perform(_ work: @escaping @Sendable (Node?) -> Void) {
-        guard let best else { return work(nil) }
-        best.perform(work)
+        guard let bestNode else { return work(nil) }
+        bestNode.perform(work)
     }
 
     func ask<Value: Sendable>(
         _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
     ) async -> Value? {
-        await best?.ask(work)
+        await bestNode?.ask(work)
     }
 }

@@ -31,6 +31,7 @@ package struct BrokerPorts: Sendable {
         // RabbitMQ's TLS ports are one below its plain ports. Each node of a cluster counts up from the first port, so
         // the TLS ports must begin lower to avoid overlapping the plain ports.
         let distance = isOnly ? 1 : nodes
+        // A plain port of 0 means any free port, and the same then goes for its TLS port.
         amqps = amqps ?? amqp.map { $0 == 0 ? 0 : Self.defaultAMQP - distance }
         https = https ?? http.map { $0 == 0 ? 0 : Self.defaultHTTP - distance }
         if isOnly {

@@ -17,15 +17,15 @@ package final class EventLog: Sendable {
     /// Maximum number of different events written in that time; the others are only counted.
     private static let maxLines = 100
 
-    private struct Seen: Hashable {
+    private struct NodeEvent: Hashable {
         let event: BrokerEvent
         let node: String
     }
 
     private struct Counts {
         /// How often each event was repeated since it was written.
-        var repeats: [Seen: Int] = [:]
-        var others = 0
+        var repeats: [NodeEvent: Int] = [:]
+        var unwrittenEvents = 0
     }
 
     private let logger: Logger
@@ -66,21 +66,21 @@ package final class EventLog: Sendable {
     /// Records an event of a broker.
     package func note(_ event: BrokerEvent, of node: String) {
         guard logger.logLevel <= event.level.level else { return }
-        let seen = Seen(event: event, node: node)
+        let nodeEvent = NodeEvent(event: event, node: node)
         let (startsInterval, isNew) = counts.withLock { counts in
-            let startsInterval = counts.repeats.isEmpty && counts.others == 0
-            if let count = counts.repeats[seen] {
-                counts.repeats[seen] = count + 1
+            let startsInterval = counts.repeats.isEmpty && counts.unwrittenEvents == 0
+            if let count = counts.repeats[nodeEvent] {
+                counts.repeats[nodeEvent] = count + 1
                 return (startsInterval, false)
             }
             guard counts.repeats.count < Self.maxLines else {
-                counts.others += 1
+                counts.unwrittenEvents += 1
                 return (startsInterval, false)
             }
-            counts.repeats[seen] = 0
+            counts.repeats[nodeEvent] = 0
             return (startsInterval, true)
         }
-        if isNew { queue.async { self.write(seen) } }
+        if isNew { queue.async { self.write(nodeEvent) } }
         if startsInterval { queue.asyncAfter(deadline: .now() + Self.summaryInterval) { self.writeCounts() } }
     }
 
@@ -92,8 +92,8 @@ package final class EventLog: Sendable {
     /// Writes the counts so far, and returns when they are written.
     package func finish() { queue.sync { writeCounts() } }
 
-    private func write(_ seen: Seen, suffix: String = "") {
-        logger.log(level: seen.event.level.level, "\(seen.node): \(seen.event.text)\(suffix)")
+    private func write(_ nodeEvent: NodeEvent, suffix: String = "") {
+        logger.log(level: nodeEvent.event.level.level, "\(nodeEvent.node): \(nodeEvent.event.text)\(suffix)")
     }
 
     private func writeCounts() {
@@ -101,10 +101,12 @@ package final class EventLog: Sendable {
             defer { counts = Counts() }
             return counts
         }
-        for (seen, repeats) in counts.repeats.sorted(by: { $0.value > $1.value }) where repeats > 0 {
-            write(seen, suffix: repeats == 1 ? " (once more)" : " (\(repeats) more times)")
+        for (nodeEvent, repeats) in counts.repeats.sorted(by: { $0.value > $1.value }) where repeats > 0 {
+            write(nodeEvent, suffix: repeats == 1 ? " (once more)" : " (\(repeats) more times)")
         }
-        if counts.others > 0 { logger.warning("\(counts.others) other events are not written: there are too many") }
+        if counts.unwrittenEvents > 0 {
+            logger.warning("\(counts.unwrittenEvents) other events are not written: there are too many")
+        }
     }
 }
 

@@ -21,10 +21,12 @@ extension RunningServices {
             return try await manage(broker, host: options.host, ports, management)
         }
         // A node that is down keeps its port, so reserve all ports before any node starts.
-        let reserved = try ports.management.map { (ports: try reserve($0.port, options), isEncrypted: $0.isEncrypted) }
+        let reservations = try ports.management.map {
+            (ports: try reserve($0.port, options), isEncrypted: $0.isEncrypted)
+        }
         let cluster = try await RunningCluster.start(options, template: node, trouble: trouble, progress: progress)
-        guard !reserved.isEmpty else { return RunningServices(cluster) }
-        let nodes = reserved.flatMap { ports, isEncrypted in
+        guard !reservations.isEmpty else { return RunningServices(cluster) }
+        let nodes = reservations.flatMap { ports, isEncrypted in
             ports.enumerated().map { index, port in
                 ClusterManagement.Node(
                     endpoint: cluster.endpoint(of: index + 1), host: port.host, port: port.port,
@@ -48,19 +50,19 @@ extension RunningServices {
         host: String, port: Int?, isEncrypted: Bool, settings: ManagementSettings
     ) async throws -> RunningServices {
         guard let port else { return self }
-        var running = self
+        var services = self
         var settings = settings
         settings.servesOnlyMetrics = true
         do {
             for (index, endpoint) in nodeEndpoints.enumerated() {
-                running.metrics.append(
+                services.metrics.append(
                     try await ManagementListener.start(
                         endpoint, host: host, port: port == 0 ? 0 : port + index, isEncrypted: isEncrypted,
                         settings: settings))
             }
-            return running
+            return services
         } catch {
-            try await running.stop()
+            try await services.stop()
             throw error
         }
     }

@@ -76,12 +76,13 @@ package struct RunningServices: Sendable {
             case .alone(_, let management): management.filter(\.isEncrypted).map(\.address)
             case .cluster(_, let management): management?.encryptedAddresses ?? []
             }
-        let kinds = [
+        let listeners: [(name: String, addresses: [String])] = [
             ("amqp", amqpAddresses), ("http", httpAddresses), ("amqp/ssl", amqpsAddresses), ("https", https),
             ("prometheus", metrics.map(\.address)),
         ]
-        return kinds.filter { !$1.isEmpty }.reduce("ready") { line, kind in
-            "\(line) \(kind.0)=" + kind.1.map(\.bracketingHost).joined(separator: ",")
+        let openListeners = listeners.filter { !$0.addresses.isEmpty }
+        return openListeners.reduce("ready") { line, listener in
+            "\(line) \(listener.name)=" + listener.addresses.map(\.bracketingHost).joined(separator: ",")
         }
     }
 
@@ -95,19 +96,19 @@ package struct RunningServices: Sendable {
 
     /// A message about what was recovered from the data directories; nil if there is nothing to report.
     package var recoveryReport: String? {
-        let found = RecoverySummary.sum(recovered)
+        let summary = RecoverySummary.sum(recovered)
         var parts: [String] = []
-        if found.messages > 0 || found.queues > 0 {
+        if summary.messages > 0 || summary.queues > 0 {
             func count(_ count: Int, _ noun: String) -> String { "\(count) \(noun)\(count == 1 ? "" : "s")" }
-            parts.append("\(count(found.queues, "queue")) and \(count(found.messages, "message")) are back")
+            parts.append("\(count(summary.queues, "queue")) and \(count(summary.messages, "message")) are back")
         }
-        if found.unreadable > 0 { parts.append("\(found.unreadable) records make no sense and were left out") }
-        for damage in found.damage {
+        if summary.unreadable > 0 { parts.append("\(summary.unreadable) records make no sense and were left out") }
+        for damage in summary.damage {
             parts.append(damage == .gone ? "\(damage)" : "left out, because it is damaged: \(damage)")
         }
-        if found.lostMetadata > 0 {
+        if summary.lostMetadata > 0 {
             parts.append(
-                "\(found.lostMetadata) node\(found.lostMetadata == 1 ? " gets" : "s get") what the cluster has agreed upon anew "
+                "\(summary.lostMetadata) node\(summary.lostMetadata == 1 ? " gets" : "s get") what the cluster has agreed upon anew "
                     + "from the others")
         }
         return parts.isEmpty ? nil : parts.joined(separator: "; ")

@@ -64,14 +64,13 @@ private struct Scrape {
     var readsQueues: Bool { wants(All.ofQueues) || wants(All.ofPublishing) || wants(All.ofReplicas) }
     var readsClients: Bool { wants(All.ofConnections) || wants(All.ofChannels) || wants(All.ofMessages) }
 
-    private func wants(_ all: [All.Family<some Any>]) -> Bool { !chosen(all).isEmpty }
+    private func wants(_ all: [All.Family<some Any>]) -> Bool { !requestedMetrics(all).isEmpty }
 
     /// The metrics of the requested families. A metric that belongs to two families is returned only once.
-    private func chosen<Subject>(_ all: [All.Family<Subject>]) -> [Metric<Subject>] {
+    private func requestedMetrics<Subject>(_ all: [All.Family<Subject>]) -> [Metric<Subject>] {
         var names: Set<String> = []
-        return all.filter { families?.contains($0.name) ?? true }.flatMap(\.metrics).filter {
-            names.insert($0.name).inserted
-        }
+        let requestedFamilies = all.filter { families?.contains($0.name) ?? true }
+        return requestedFamilies.flatMap(\.metrics).filter { names.insert($0.name).inserted }
     }
 
     func text(of figures: NodeFigures) -> MetricsText {
@@ -81,12 +80,12 @@ private struct Scrape {
             _ all: [All.Family<Subject>], _ subjects: [Subject], _ labels: (Subject) -> MetricsText.Labels
         ) {
             if isSummed {
-                text.addSums(chosen(all), of: subjects, prefix: prefix)
+                text.addSums(requestedMetrics(all), of: subjects, prefix: prefix)
             } else {
-                text.add(chosen(all), of: subjects, prefix: prefix, labels: labels)
+                text.add(requestedMetrics(all), of: subjects, prefix: prefix, labels: labels)
             }
         }
-        text.add(chosen(All.ofNode), of: [figures], prefix: prefix) { _ in [:] }
+        text.add(requestedMetrics(All.ofNode), of: [figures], prefix: prefix) { _ in [:] }
         let queues = figures.queues.filter { vhosts?.contains($0.id.vhost.exact) ?? true }
         add(All.ofQueues, queues) { ["vhost": $0.id.vhost, "queue": $0.id.name] }
         add(All.ofPublishing, queues) { ["queue_vhost": $0.id.vhost, "queue": $0.id.name] }

@@ -31,10 +31,10 @@ struct MetricsText {
         _ metrics: [Metric<Subject>], of subjects: [Subject], prefix: String, labels: (Subject) -> Labels
     ) {
         guard !metrics.isEmpty else { return }
-        let written = subjects.map { Self.write(labels($0)) }
+        let encodedLabels = subjects.map { Self.write(labels($0)) }
         for metric in metrics {
             let name = begin(metric, prefix)
-            for (subject, labels) in zip(subjects, written) {
+            for (subject, labels) in zip(subjects, encodedLabels) {
                 if let value = metric.value(subject) { addLine(name, labels, value, metric.isInMilliseconds) }
             }
         }

@@ -58,6 +58,7 @@ public struct Membership: Hashable, Sendable {
             next.learners.removeAll { $0 == member }
             next.voters = (voters + [member]).sorted()
         case .remove(let member):
+            // The last voter cannot be removed.
             guard contains(member), voters != [member] else { return nil }
             next.learners.removeAll { $0 == member }
             next.voters.removeAll { $0 == member }

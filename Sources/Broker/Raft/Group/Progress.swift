@@ -116,10 +116,10 @@ struct InflightWindow: Sendable {
 
     /// Forgets the appends that have been acknowledged.
     mutating func free(through index: UInt64) {
-        guard let first = items.first, first.lastIndex <= index else { return }
-        let freed = items.firstIndex { $0.lastIndex > index } ?? items.count
-        for item in items[..<freed] { bytes -= item.bytes }
-        items.removeFirst(freed)
+        guard let oldest = items.first, oldest.lastIndex <= index else { return }
+        let acknowledgedCount = items.firstIndex { $0.lastIndex > index } ?? items.count
+        for item in items[..<acknowledgedCount] { bytes -= item.bytes }
+        items.removeFirst(acknowledgedCount)
     }
 
     mutating func removeAll() {

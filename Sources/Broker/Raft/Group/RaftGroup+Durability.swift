@@ -47,7 +47,9 @@ extension RaftGroup {
         if let firstUnwritten, firstUnwritten <= log.last.index {
             for index in firstUnwritten...log.last.index { output.entries.append(log[index]) }
         }
-        let firstIndex = isLogResetUnwritten ? 1 : firstUnwritten ?? log.last.index + 1
+        let firstChangedIndex = firstUnwritten ?? log.last.index + 1
+        // A write from index 1 replaces the whole stored log.
+        let firstIndex = isLogResetUnwritten ? 1 : firstChangedIndex
         var hardState: HardState?
         if isHardStateUnwritten {
             hardState = HardState(term: term, vote: vote)
@@ -75,17 +77,19 @@ extension RaftGroup {
 
     /// Holds a promise back until everything up to now is durable.
     mutating func hold(_ promise: HeldMessage.Promise) {
-        held.append(HeldMessage(promise: promise, term: term, ticket: hasUnwritten ? lastTicket + 1 : lastTicket))
+        // Unwritten changes will be part of the next write.
+        let awaitedTicket = hasUnwritten ? lastTicket + 1 : lastTicket
+        held.append(HeldMessage(promise: promise, term: term, ticket: awaitedTicket))
         needsFlush = true
     }
 
     /// Sends the held promises whose writes are now durable, and drops the promises of earlier terms.
     mutating func release(now: UInt64, into output: inout RaftOutput) {
         guard !held.isEmpty else { return }
-        let due = held.filter { $0.ticket <= durableTicket }
+        let duePromises = held.filter { $0.ticket <= durableTicket }
         held.removeAll { $0.ticket <= durableTicket || $0.term < term }
-        for item in due where item.term == term {
-            switch item.promise {
+        for message in duePromises where message.term == term {
+            switch message.promise {
             case .vote(let candidate):
                 let grant = VoteReply(isPreVote: false, candidacy: term, isGranted: true)
                 reply(grant, to: candidate, into: &output)
@@ -139,15 +143,15 @@ extension RaftGroup {
     /// Gives out committed entries to be applied, a limited number at a time.
     mutating func apply(into output: inout RaftOutput) {
         guard appliedIndex < commitIndex, incoming?.isComplete != true, !isApplyingHeld else { return }
-        let end = min(commitIndex, appliedIndex + UInt64(settings.maxApplyEntries))
+        let lastIndex = min(commitIndex, appliedIndex + UInt64(settings.maxApplyEntries))
         let start = output.entries.count
-        for index in appliedIndex + 1...end {
+        for index in appliedIndex + 1...lastIndex {
             let entry = log[index]
             output.entries.append(entry)
             if entry.kind == .membership { noteCommitted(memberships.membership(at: index), into: &output) }
         }
         output.applies.append(RaftApply(group: id, range: start..<output.entries.count))
-        appliedIndex = end
+        appliedIndex = lastIndex
         if appliedIndex < commitIndex { needsFlush = true }
     }
 

@@ -18,7 +18,7 @@ extension RaftGroup {
         if kind == .preVote {
             role = .preCandidate
             sendVoteRequests(VoteRequest(isPreVote: true, isTransfer: false, last: log.last), into: &output)
-            return count(member, now: now, into: &output)
+            return countVote(of: member, now: now, into: &output)
         }
         beginTerm(term + 1, vote: member, into: &output)
         role = .candidate
@@ -27,6 +27,7 @@ extension RaftGroup {
         hold(.candidacy(isTransfer: kind == .transfer))
     }
 
+    /// Sets the election timer, and doubles the wait for the attempt after that.
     private mutating func awaitElection(now: UInt64) {
         armElectionTimer(electionWait, now: now)
         electionWait = min(max(electionWait, 1) * 2, settings.maxElectionTimeout)
@@ -48,7 +49,7 @@ extension RaftGroup {
     /// Requests votes and counts the candidate's own vote. Called once the candidate's hard state and log are durable.
     mutating func stand(isTransfer: Bool, now: UInt64, into output: inout RaftOutput) {
         sendVoteRequests(VoteRequest(isPreVote: false, isTransfer: isTransfer, last: log.last), into: &output)
-        count(member, now: now, into: &output)
+        countVote(of: member, now: now, into: &output)
     }
 
     /// Answers a request for a vote in the current term.
@@ -79,7 +80,8 @@ extension RaftGroup {
         _ request: VoteRequest, from candidate: MemberID, term candidateTerm: UInt64, now: UInt64,
         into output: inout RaftOutput
     ) {
-        // A candidate with a higher term rejects entries of the present term, so this member must move to that term.
+        // A candidate with a higher term rejects entries of the present term, so this member must move to that term. A
+        // candidate that is not a member must not depose a live leader, though.
         if candidateTerm > term, membership.contains(candidate) || !hasLiveLeader {
             becomeFollower(term: candidateTerm, now: now, into: &output)
         }
@@ -95,16 +97,18 @@ extension RaftGroup {
         _ reply: VoteReply, from voter: MemberID, now: UInt64, into output: inout RaftOutput
     ) {
         guard reply.isGranted else { return }
-        let isAwaited =
-            reply.isPreVote
-            ? role == .preCandidate && reply.candidacy == term + 1
-            : role == .candidate && reply.candidacy == term
-        if isAwaited { count(voter, now: now, into: &output) }
+        let isForCurrentCampaign =
+            if reply.isPreVote {
+                role == .preCandidate && reply.candidacy == term + 1
+            } else {
+                role == .candidate && reply.candidacy == term
+            }
+        if isForCurrentCampaign { countVote(of: voter, now: now, into: &output) }
     }
 
-    private mutating func count(_ voter: MemberID, now: UInt64, into output: inout RaftOutput) {
+    private mutating func countVote(of voter: MemberID, now: UInt64, into output: inout RaftOutput) {
         if !granted.contains(voter) { granted.append(voter) }
-        let votes = granted.reduce(0) { $0 + (membership.isVoter($1) ? 1 : 0) }
+        let votes = granted.count { membership.isVoter($0) }
         guard votes >= membership.majority else { return }
         if role == .preCandidate {
             campaign(.vote, now: now, into: &output)
@@ -128,7 +132,8 @@ extension RaftGroup {
         round = 0
         isRoundUnsent = false
         let next = log.last.index + 1
-        progress = (membership.voters + membership.learners).filter { $0 != member }.sorted().map {
+        let peers = (membership.voters + membership.learners).filter { $0 != member }
+        progress = peers.sorted().map {
             Progress(
                 member: $0, isVoter: membership.isVoter($0), isUp: upNodes.contains($0.node), next: next)
         }

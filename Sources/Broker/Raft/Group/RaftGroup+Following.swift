@@ -20,33 +20,34 @@ extension RaftGroup {
             return refuse(append, to: sender, into: &output)
         }
         guard accept(append.entries) else { return }
-        let lastNew = append.previous.index + UInt64(append.entries.count)
+        let lastSentIndex = append.previous.index + UInt64(append.entries.count)
         #if PLANTED_FAULTS
-            if plantedFault == .truncateCommitted, lastNew < log.last.index {
-                truncate(from: max(lastNew, log.base.index) + 1)
+            if plantedFault == .truncateCommitted, lastSentIndex < log.last.index {
+                truncate(from: max(lastSentIndex, log.base.index) + 1)
                 commitIndex = max(appliedIndex, min(commitIndex, log.last.index))
             }
         #endif
-        verifiedIndex = max(verifiedIndex, min(lastNew, log.last.index))
+        verifiedIndex = max(verifiedIndex, min(lastSentIndex, log.last.index))
         commitIndex = max(commitIndex, min(append.commit, verifiedIndex))
-        if append.entries.isEmpty || lastNew <= durableIndex { isReplyDue = true }
+        // Reply at the next flush if the append needs no write, and again when further entries become durable.
+        if append.entries.isEmpty || lastSentIndex <= durableIndex { isReplyDue = true }
         if durableIndex < verifiedIndex { isReplyOwed = true }
     }
 
     /// Appends the entries that the log lacks, after removing any existing entries that conflict with them. Returns
     /// false if committed entries would have to be removed, which no correct leader asks for.
     private mutating func accept(_ entries: [RaftEntry]) -> Bool {
-        if let atBase = entries.first(where: { $0.index == log.base.index }), atBase.term != log.base.term {
+        if let entryAtBase = entries.first(where: { $0.index == log.base.index }), entryAtBase.term != log.base.term {
             return false
         }
-        guard let first = entries.firstIndex(where: { $0.index > log.base.index && term(at: $0.index) != $0.term })
-        else { return true }
-        let index = entries[first].index
+        let firstMissing = entries.firstIndex { $0.index > log.base.index && term(at: $0.index) != $0.term }
+        guard let firstMissing else { return true }  // The log already has all the entries.
+        let index = entries[firstMissing].index
         if index <= log.last.index {
             if index <= commitIndex { return false }
             truncate(from: index)
         }
-        for entry in entries[first...] { append(entry) }
+        for entry in entries[firstMissing...] { append(entry) }
         return true
     }
 

@@ -6,6 +6,7 @@ extension RaftGroup {
             abortTransfer(into: &output)
             needsFlush = true
         }
+        // The next flush sends the new commit index to the followers.
         if let deadline = noticeDeadline, deadline <= now { needsFlush = true }
         for peer in progress.indices where progress[peer].isUp {
             if let retryAt = progress[peer].retryAt, retryAt <= now { retry(peer) }
@@ -38,7 +39,7 @@ extension RaftGroup {
     }
 
     /// Stops leading without having heard of another leader, and tells all members: otherwise they would go on waiting
-    /// for this one.
+    /// for this leader.
     mutating func stepDown(now: UInt64, into output: inout RaftOutput) {
         let peers = progress
         abortTransfer(into: &output)
@@ -69,12 +70,13 @@ extension RaftGroup {
 
     private mutating func answerReads(into output: inout RaftOutput) {
         guard !reads.isEmpty else { return }
-        var answered = 0
-        while answered < reads.count, isConfirmed(reads[answered]) {
-            output.reads.append(RaftRead(group: id, context: reads[answered].context, index: reads[answered].index))
-            answered += 1
+        var answeredCount = 0
+        while answeredCount < reads.count, isConfirmed(reads[answeredCount]) {
+            output.reads.append(
+                RaftRead(group: id, context: reads[answeredCount].context, index: reads[answeredCount].index))
+            answeredCount += 1
         }
-        reads.removeFirst(answered)
+        reads.removeFirst(answeredCount)
     }
 
     private func isConfirmed(_ read: PendingRead) -> Bool {

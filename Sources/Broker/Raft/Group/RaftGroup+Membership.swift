@@ -1,6 +1,7 @@
 /// Membership changes, which happen one at a time (thesis §4.1–4.3), and leadership transfer (thesis §3.10).
 extension RaftGroup {
-    /// Begins a membership change. The change takes effect at once, and the `membership` notice reports its commit.
+    /// Begins a membership change. The change takes effect at once, and a `RaftNotice` of the kind `membership` follows
+    /// when it is committed.
     ///
     /// A new member starts empty, as `StoredState(snapshot: .beginning(.none))`. It is added as a learner and promoted
     /// once it has caught up, so that it never delays commits. A leader that removes itself keeps leading until the
@@ -15,13 +16,13 @@ extension RaftGroup {
         // A second change while this leader's or an earlier leader's change is uncommitted could create two majorities
         // that do not overlap.
         guard memberships.latestIndex <= commitIndex, termStart <= commitIndex else { throw .changePending }
-        guard let next = membership.applying(change) else { throw .meaningless }
+        guard let newMembership = membership.applying(change) else { throw .meaningless }
         if case .promote(let learner) = change {
             guard let peer = progressIndex(of: learner), progress[peer].isUp, progress[peer].state == .replicate,
                 log.last.index - progress[peer].match <= settings.maxPromotionLag
             else { throw .learnerBehind }
         }
-        let position = append(.membership, RaftPayload(next.encoded()))
+        let position = append(.membership, RaftPayload(newMembership.encoded()))
         refreshProgress(now: now)
         return position
     }
@@ -53,17 +54,18 @@ extension RaftGroup {
     /// removed one.
     mutating func finishRemovals(now: UInt64, into output: inout RaftOutput) {
         guard memberships.latestIndex <= commitIndex else { return }
-        let removal = memberships.latestIndex
+        let removalIndex = memberships.latestIndex
         progress.removeAll { peer in
             guard let leavesAt = peer.leavesAt else { return false }
-            return !peer.isUp || peer.knownCommit >= removal || leavesAt <= now
+            return !peer.isUp || peer.knownCommit >= removalIndex || leavesAt <= now
         }
         guard !membership.contains(member) else { return }
         // This leader was removed. It keeps leading until a majority knows that the removal is committed, because that
         // majority can then elect a new leader, which informs the remaining members.
-        let informed = progress.reduce(0) { $0 + ($1.isVoter && $1.knownCommit >= removal ? 1 : 0) }
-        guard informed >= membership.majority else { return }
-        let successor = progress.filter { $0.isVoter && $0.isUp }.max { $0.match < $1.match }
+        let informedVoters = progress.count { $0.isVoter && $0.knownCommit >= removalIndex }
+        guard informedVoters >= membership.majority else { return }
+        let reachableVoters = progress.filter { $0.isVoter && $0.isUp }
+        let successor = reachableVoters.max { $0.match < $1.match }
         if let successor { send(.timeoutNow, to: successor.member, into: &output) }
         if successor?.member == transfer?.target { transfer = nil }
         stepDown(now: now, into: &output)
@@ -71,8 +73,8 @@ extension RaftGroup {
         updateElectionTimer(now: now)
     }
 
-    /// Emits the `removed` notice once, when this member has been removed and the other members no longer need it to
-    /// tell them about the removal.
+    /// Emits a `RaftNotice` of the kind `removed` once, when this member has been removed and the other members no
+    /// longer need it to tell them about the removal.
     mutating func noteRemoval(into output: inout RaftOutput) {
         let isRemoved = isMemberApplied && !memberships.membership(at: appliedIndex).contains(member)
         guard isRemoved, role != .leader, !isRetiring else { return }
@@ -86,8 +88,8 @@ extension RaftGroup {
     // MARK: Leadership transfer
 
     /// Transfers leadership to a voter. The voter is brought up to date and asked to stand for election at once, while
-    /// no new proposals are taken. The notice `transferAborted` comes if the voter has not taken over within an
-    /// election time-out, if this member stops leading before, or if another member takes over.
+    /// no new proposals are taken. A `RaftNotice` of the kind `transferAborted` follows if the voter has not taken over
+    /// within an election timeout, if this member steps down first, or if another member takes over.
     /// - Throws: `notLeader` if this member is not the leader, `transferring` during another transfer, or `meaningless`
     ///   for a member that cannot take over.
     public mutating func transferLeadership(to target: MemberID, now: UInt64) throws(RaftRefusal) {

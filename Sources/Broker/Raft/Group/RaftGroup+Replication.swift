@@ -71,8 +71,8 @@ extension RaftGroup {
             while progress[peer].next <= log.last.index, hasRoom(progress[peer].inflight) {
                 sendAppend(peer, isBare: false, batch: &batch, now: now, into: &output)
             }
-            let isNoticeDue = noticeDeadline.map { $0 <= now } ?? true
-            if progress[peer].sentCommit < commitIndex, isNoticeDue {
+            let isCommitUpdateDue = noticeDeadline.map { $0 <= now } ?? true
+            if progress[peer].sentCommit < commitIndex, isCommitUpdateDue {
                 sendAppend(peer, isBare: true, batch: &batch, now: now, into: &output)
             }
             sendIfRoundIsNew(peer, now: now, into: &output)
@@ -135,7 +135,7 @@ extension RaftGroup {
             // The peer has installed the snapshot, or did not need it.
             if progress[peer].match >= log.base.index {
                 progress[peer].replicate(from: next)
-            } else if let sent = progress[peer].snapshot, progress[peer].match >= sent.position.index {
+            } else if let sentSnapshot = progress[peer].snapshot, progress[peer].match >= sentSnapshot.position.index {
                 // The peer has installed an older snapshot, but the log has since dropped the entries after it.
                 progress[peer].sendSnapshot(snapshot)
             }
@@ -147,6 +147,7 @@ extension RaftGroup {
     mutating func receive(_ refusal: AppendRefusal, from peer: MemberID, now: UInt64) {
         guard role == .leader, let peer = progressIndex(of: peer), refusal.round <= round else { return }
         heard(peer, round: refusal.round, now: now)
+        // A refusal is stale if it answers an append that the leader has since moved past.
         let isStale =
             switch progress[peer].state {
             case .probe: refusal.previousIndex != progress[peer].next - 1
@@ -186,21 +187,21 @@ extension RaftGroup {
 
     /// Advances the commit index to the last entry of this term that is durable on a majority (Raft §5.3, §5.4.2).
     mutating func advanceCommit(now: UInt64) {
-        let own = ownCountedIndex
+        let ownIndex = ownCountedIndex
         let isOwnCounted = isVoter
-        var best = commitIndex
-        if isOwnCounted { consider(own, own: own, best: &best) }
+        var newCommitIndex = commitIndex
+        if isOwnCounted { raiseIfOnMajority(ownIndex, own: ownIndex, best: &newCommitIndex) }
         for peer in progress where peer.isVoter {
-            consider(peer.match, own: isOwnCounted ? own : 0, best: &best)
+            raiseIfOnMajority(peer.match, own: isOwnCounted ? ownIndex : 0, best: &newCommitIndex)
         }
-        guard best > commitIndex else { return }
+        guard newCommitIndex > commitIndex else { return }
         // `uncommittedBytes` counts only entries of this leader's term.
-        for index in (commitIndex + 1...best).reversed() {
+        for index in (commitIndex + 1...newCommitIndex).reversed() {
             let entry = log[index]
             guard entry.term == term else { break }
             uncommittedBytes = max(0, uncommittedBytes - entry.size)
         }
-        commitIndex = best
+        commitIndex = newCommitIndex
         if settings.commitNoticeDelay > 0, noticeDeadline == nil {
             noticeDeadline = now + settings.commitNoticeDelay
         }
@@ -224,14 +225,15 @@ extension RaftGroup {
         return log.term(at: index) == term
     }
 
-    /// Raises `best` to `index` if a majority has that entry. `own` is the highest index that counts for the leader.
-    private func consider(_ index: UInt64, own: UInt64, best: inout UInt64) {
-        guard index > best, mayCommitByCounting(index) else { return }
-        var count = isVoter && own >= index ? 1 : 0
-        for peer in progress where peer.isVoter && peer.match >= index { count += 1 }
-        if count >= membership.majority { best = index }
+    /// Raises `newCommitIndex` to `index` if a majority has that entry. `ownIndex` is the highest index that counts for
+    /// the leader.
+    private func raiseIfOnMajority(_ index: UInt64, own ownIndex: UInt64, best newCommitIndex: inout UInt64) {
+        guard index > newCommitIndex, mayCommitByCounting(index) else { return }
+        var replicaCount = isVoter && ownIndex >= index ? 1 : 0
+        for peer in progress where peer.isVoter && peer.match >= index { replicaCount += 1 }
+        if replicaCount >= membership.majority { newCommitIndex = index }
         #if PLANTED_FAULTS
-            if plantedFault == .confirmBeforeMajority { best = index }
+            if plantedFault == .confirmBeforeMajority { newCommitIndex = index }
         #endif
     }
 }

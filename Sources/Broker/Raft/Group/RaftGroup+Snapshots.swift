@@ -40,18 +40,21 @@ extension RaftGroup {
     ///
     /// `snapshotTaken` calls this method. The owner may also call it to free entries that were kept for a follower.
     public mutating func dropCovered(keeping trailing: UInt64 = 0, bytes: Int = .max) {
-        let index = snapshot.position.index
+        let snapshotIndex = snapshot.position.index
         // Keep the entries that have not been passed to the owner for writing yet. The stored log may have other
         // entries at their indices, which the next write must replace.
-        let droppable = min(index, (firstUnwritten ?? index + 1) - 1)
-        var end = log.index(before: droppable, count: trailing, bytes: bytes)
+        let lastWrittenIndex = firstUnwritten.map { $0 - 1 } ?? snapshotIndex
+        let lastDroppableIndex = min(snapshotIndex, lastWrittenIndex)
+        var lastDroppedIndex = log.index(before: lastDroppableIndex, count: trailing, bytes: bytes)
         for peer in progress {
-            guard let sent = peer.snapshot?.position.index, index - sent <= settings.maxTransferEntries else {
+            guard let sentIndex = peer.snapshot?.position.index,
+                snapshotIndex - sentIndex <= settings.maxTransferEntries
+            else {
                 continue
             }
-            end = min(end, sent)
+            lastDroppedIndex = min(lastDroppedIndex, sentIndex)
         }
-        log.drop(through: end)
+        log.drop(through: lastDroppedIndex)
     }
 
     /// Whether a reachable follower still needs log entries that the newest snapshot covers. If these entries were
@@ -63,15 +66,14 @@ extension RaftGroup {
         var isCatchingUp = false
         for peer in progress.indices {
             let match = progress[peer].match
-            guard progress[peer].isUp, progress[peer].state != .snapshot, match < snapshot.position.index,
-                progress[peer].next > log.base.index
-            else {
+            let needsCoveredEntries = match < snapshot.position.index && progress[peer].next > log.base.index
+            guard progress[peer].isUp, progress[peer].state != .snapshot, needsCoveredEntries else {
                 progress[peer].standstill = nil
                 continue
             }
             if progress[peer].standstill?.match != match { progress[peer].standstill = (match, now) }
-            let since = progress[peer].standstill?.since ?? now
-            if now < since + settings.maxStandstill { isCatchingUp = true }
+            let lastProgressTime = progress[peer].standstill?.since ?? now
+            if now < lastProgressTime + settings.maxStandstill { isCatchingUp = true }
         }
         return isCatchingUp
     }
@@ -86,12 +88,12 @@ extension RaftGroup {
 
     /// Asks the owner for the piece that a follower needs next.
     mutating func askForPiece(_ peer: Int, now: UInt64, into output: inout RaftOutput) {
-        guard !progress[peer].isPieceAwaited, let sent = progress[peer].snapshot else { return }
+        guard !progress[peer].isPieceAwaited, let sentSnapshot = progress[peer].snapshot else { return }
         progress[peer].isPieceAwaited = true
         progress[peer].retryAt = now + settings.retryInterval
         output.snapshotReads.append(
             SnapshotRead(
-                group: id, member: progress[peer].member, index: sent.position.index,
+                group: id, member: progress[peer].member, index: sentSnapshot.position.index,
                 offset: progress[peer].snapshotOffset))
     }
 
@@ -103,18 +105,19 @@ extension RaftGroup {
     ) {
         precondition(isLast || payload.size > 0, "a piece of a snapshot that is not the last has bytes")
         guard role == .leader, let peer = progressIndex(of: request.member), progress[peer].state == .snapshot,
-            let sent = progress[peer].snapshot, sent.position.index == request.index,
+            let sentSnapshot = progress[peer].snapshot, sentSnapshot.position.index == request.index,
             progress[peer].snapshotOffset == request.offset, progress[peer].isUp
         else { return }
         progress[peer].snapshotEnd = max(progress[peer].snapshotEnd, request.offset + UInt64(payload.size))
         progress[peer].retryAt = nil
         progress[peer].expectAnswer(now: now, within: settings.retryInterval)
-        let chunk = SnapshotChunk(mark: sent, offset: request.offset, payload: payload, isLast: isLast)
+        let chunk = SnapshotChunk(mark: sentSnapshot, offset: request.offset, payload: payload, isLast: isLast)
         send(.snapshotChunk(chunk), to: request.member, into: &output)
     }
 
     mutating func receive(_ reply: SnapshotReply, from peer: MemberID, now: UInt64) {
         guard role == .leader, let peer = progressIndex(of: peer) else { return }
+        // A snapshot reply confirms no round of reads.
         heard(peer, round: 0, now: now)
         guard progress[peer].state == .snapshot, reply.index == progress[peer].snapshot?.position.index,
             reply.nextOffset <= progress[peer].snapshotEnd
@@ -144,12 +147,12 @@ extension RaftGroup {
             return reply(to: sender, chunk, nextOffset: current.nextOffset, isComplete: true, into: &output)
         }
         // A piece at offset 0 always restarts the transfer, because the leader may have forgotten what it sent before.
-        let isOther = incoming.map { $0.mark != chunk.mark || $0.from != sender || $0.term != term } ?? true
-        if isOther || chunk.offset == 0 {
-            guard chunk.offset == 0 else {
-                return reply(to: sender, chunk, nextOffset: 0, isComplete: false, into: &output)
-            }
+        let isOtherTransfer = incoming.map { $0.mark != chunk.mark || $0.from != sender || $0.term != term } ?? true
+        if chunk.offset == 0 {
             incoming = IncomingSnapshot(mark: chunk.mark, from: sender, term: term)
+        } else if isOtherTransfer {
+            // The earlier pieces of this snapshot are missing, so ask the leader to start again.
+            return reply(to: sender, chunk, nextOffset: 0, isComplete: false, into: &output)
         }
         guard var current = incoming, chunk.offset == current.nextOffset else {
             return reply(to: sender, chunk, nextOffset: incoming?.nextOffset ?? 0, isComplete: false, into: &output)

@@ -10,7 +10,9 @@ extension RaftGroup {
             needsFlush = true
             return answerPreVote(request, from: message.from, term: message.term, now: now, into: &output)
         }
-        if message.term > term, !enterTerm(of: message, now: now, into: &output) { return }
+        if message.term > term {
+            guard enterTerm(of: message, now: now, into: &output) else { return }
+        }
         needsFlush = true
         if message.term < term { return answerStale(message, now: now, into: &output) }
         switch message.body {
@@ -43,7 +45,7 @@ extension RaftGroup {
         campaign(.preVote, now: now, into: &output)
     }
 
-    /// Enters the higher term of a message (Raft §5.1). False when the message is to be ignored instead.
+    /// Enters the higher term of a message (Raft §5.1). Returns false if the message must be ignored instead.
     private mutating func enterTerm(of message: RaftMessage, now: UInt64, into output: inout RaftOutput) -> Bool {
         switch message.body {
         case .append, .snapshotChunk, .timeoutNow:

@@ -28,26 +28,17 @@ internal import WarrenBasics
 /// candidate's own vote and its vote requests are held back until the hard state they rely on is durable. A reply to
 /// the leader acknowledges only durable entries. A leader counts its own copy of an entry only up to its own durable
 /// index (thesis §10.2.1).
-/// **Durability.** Persisting is asynchronous, and only promises wait for it. A vote, a candidate's own vote and its
-/// requests are held back until the hard state they rely on is durable. A reply to the leader names only durable
-/// entries. A leader counts its own copy of an entry only up to its own durable index (thesis §10.2.1).
 ///
 /// **Time.** There are no heartbeats per group. Instead, each pair of nodes exchanges heartbeats (`PeerMonitor`), and
 /// the owner calls `peerDown` and `peerUp` on each group. A follower has no timer while its leader's node is up. A
 /// leader has a timer only while it waits for a reply from a reachable member. So an idle group has no `nextDeadline`
 /// and sends nothing, and the group reacts to a crash as soon as the node's links close.
-/// **Time.** There are no heartbeats per group. Nodes exchange them in pairs (`PeerMonitor`), and a group hears
-/// `peerDown` and `peerUp`. A follower whose leader's node is up has no timer; a leader has one only while a member
-/// that is up owes it an answer. So an idle group has no `nextDeadline` and sends nothing, and the group reacts to a
-/// crash as soon as the node's links close.
 ///
 /// **Peers.** Messages may be lost, delayed, duplicated and reordered, and may contain anything that decodes. A message
 /// that no correct member could have sent is ignored. A mistake of the *owner* traps, with a sentence that explains it.
 ///
 /// **Cost.** An idle group takes about 600 bytes plus its log, and has no timer. In a group of n members, an event
 /// costs O(n) and does not allocate. An append allocates its array of entries, which followers at the same index share.
-/// **Cost.** An idle group is some 600 bytes, its log, and no timer. An event of a group of n members costs O(n)
-/// without allocating; an append allocates its array of entries, which followers at the same index share.
 ///
 /// Sources: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)" (Raft §);
 /// Ongaro, "Consensus: Bridging Theory and Practice" (thesis §).
@@ -108,7 +99,8 @@ public struct RaftGroup: Sendable {
     /// each attempt, in case slow disks are the cause.
     var electionWait: UInt64
 
-    /// Set for a removed leader that stepped down before a majority was known to have learned of its removal.
+    /// Whether this member is a removed leader that stepped down without knowing that a majority had learned of its
+    /// removal.
     var isRetiring = false
     /// Whether the last applied membership contains this member.
     var isMemberApplied: Bool
@@ -159,21 +151,24 @@ public struct RaftGroup: Sendable {
     var transfer: Transfer?
     /// When the leader steps down because a majority is unreachable; nil while a majority is up.
     var quorumDeadline: UInt64?
-    /// When the followers must be told the new commit index; see `RaftSettings.commitNoticeDelay`.
+    /// The time by which the leader must send its new commit index to the followers, even without new entries; nil if
+    /// no such update is being delayed. See `RaftSettings.commitNoticeDelay`.
     var noticeDeadline: UInt64?
 
     /// Starts a member from its persisted state.
     ///
+    /// A member of a new group starts with the snapshot `SnapshotMark.beginning(_:)`, which must list the same voters
+    /// on every member. A member that joins an existing group starts with `.beginning(.none)`, and receives the
+    /// membership and the log from the leader.
+    ///
     /// - Parameters:
-    ///   - id: The group.
-    ///   - member: Which member it is; never one that lost data.
-    ///   - stored: The persisted state, without `damage`. For a new group: the beginning with its voters, the same for
-    ///     each of them. For a member that joins later: the beginning with `Membership.none`; a leader sends it the
-    ///     rest.
+    ///   - id: The group's number.
+    ///   - member: This member's ID. The ID of a member that has lost its data must never be used again.
+    ///   - stored: The persisted state. Its `damage` must be nil.
     ///   - upNodes: The nodes that are up now.
-    ///   - settings: Times and limits, the same for all members.
-    ///   - seed: Seed of its random time-outs, different for each member.
-    ///   - now: The time, in nanoseconds.
+    ///   - settings: The timeouts and limits, which must be the same for all members.
+    ///   - seed: The seed for the random election timeouts, which should differ between members.
+    ///   - now: The current time, in nanoseconds.
     package init(
         id: UInt64, member: MemberID, stored: StoredState, upNodes: [UInt32] = [],
         settings: RaftSettings = RaftSettings(), seed: UInt64, now: UInt64
@@ -228,7 +223,7 @@ public struct RaftGroup: Sendable {
     public var hasCaughtUpAsLeader: Bool { role == .leader && termStart <= appliedIndex }
     /// Whether this member votes.
     public var isVoter: Bool { memberships.latest.isVoter(member) }
-    /// The hard state, durable or not.
+    /// The current term and vote, which may not be durable yet.
     package var hardState: HardState { HardState(term: term, vote: vote) }
 
     /// The term of the entry at an index; nil when the log does not hold it.
@@ -239,7 +234,8 @@ public struct RaftGroup: Sendable {
         index > log.base.index && index <= log.last.index ? log[index] : nil
     }
 
-    /// When `tick` is to be called at the latest, in nanoseconds; nil when nothing is awaited. Valid after `flush`.
+    /// The latest time at which `tick` must be called, in nanoseconds; nil if no timer is running. Read it after
+    /// `flush`.
     public var nextDeadline: UInt64? {
         guard role == .leader else { return electionDeadline }
         var earliest = UInt64.max

@@ -5,11 +5,11 @@
 /// the writes, sends the messages, applies the entries, and then answers the reads. Messages may overtake the writes,
 /// because a message that makes a promise is held back until its write is reported as persisted.
 public struct RaftOutput: Sendable {
-    /// To be persisted, in this order.
+    /// The writes to persist, in this order.
     public var writes: [RaftWrite] = []
-    /// To be sent; they may be lost, reordered and duplicated on the way.
+    /// The messages to send. They may be lost, reordered and duplicated on the way.
     public var messages: [RaftMessage] = []
-    /// To be applied to the groups' state machines, in this order.
+    /// The committed entries to apply to the groups' state machines, in this order.
     public var applies: [RaftApply] = []
     /// Reads that may be answered now, and reads that have failed.
     public var reads: [RaftRead] = []
@@ -50,7 +50,7 @@ public struct RaftOutput: Sendable {
     }
 }
 
-/// Something to be persisted, as one unit: all of it or nothing survives.
+/// Changes that must be persisted atomically: after a crash, either all of them are on disk or none is.
 ///
 /// The writes of a group take effect in order. When a write and all earlier ones are durable, the owner calls
 /// `RaftGroup.persisted` with its ticket; one call with the highest ticket of a sync is enough. Writes are identified
@@ -60,7 +60,7 @@ public struct RaftWrite: Sendable {
     public let group: UInt64
     /// The sequence number of this write, which starts at 1 for each `RaftGroup` value.
     public let ticket: UInt64
-    /// The new hard state, where it has changed.
+    /// The new hard state, or nil if it has not changed.
     package let hardState: HardState?
     /// The index of the first entry to write. Any stored entries from this index on are replaced.
     public let firstIndex: UInt64
@@ -90,7 +90,8 @@ public struct SnapshotRead: Hashable, Sendable {
     public let group: UInt64
     /// The follower that needs it.
     public let member: MemberID
-    /// The index of the snapshot, as given to `snapshotTaken` or `snapshotInstalled`: not always the newest.
+    /// The index of the snapshot, as given to `snapshotTaken` or `snapshotInstalled`. It may not be the newest
+    /// snapshot.
     public let index: UInt64
     /// Where the piece begins.
     public let offset: UInt64

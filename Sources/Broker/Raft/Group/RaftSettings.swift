@@ -9,8 +9,8 @@ public struct RaftSettings: Sendable {
     public var maxElectionTimeout: UInt64 = 2_400_000_000
     /// How long a follower waits before an election when its leader's node is known to be down: a random time between
     /// once and twice this value. It can be much shorter than `electionTimeout`, because only the other followers need
-    /// time to notice the failure too. It doubles with each failed election, up to `maxElectionTimeout`. A member
-    /// that was told to stand for election waits as long before it tries again.
+    /// time to notice the failure too. It doubles with each failed election, up to `maxElectionTimeout`. A member that
+    /// was told to stand for election also waits for this time before it tries again.
     public var failoverDelay: UInt64 = 10_000_000
     /// How long a leader waits for an answer before it asks again.
     public var retryInterval: UInt64 = 50_000_000

@@ -54,29 +54,30 @@ struct RaftLog: Sendable {
     mutating func truncate(from index: UInt64) {
         precondition(index > base.index, "what is below the base is committed")
         guard index <= last.index, let term = term(at: index - 1) else { return }
-        uncount(index...last.index)
+        subtractPayloadBytes(index...last.index)
         last = LogPosition(index: index - 1, term: term)
         if isEmpty { return clear() }
         let keptCount = index - origin
-        let block = Int(keptCount >> Self.shift)
-        let inBlock = Int(keptCount & (Self.blockEntries - 1))
-        blocks.removeLast(blocks.count - block - (inBlock == 0 ? 0 : 1))
-        if inBlock > 0 { blocks[block].removeLast(blocks[block].count - inBlock) }
+        let fullBlocks = Int(keptCount >> Self.shift)
+        let keptInLastBlock = Int(keptCount & (Self.blockEntries - 1))
+        let keptBlocks = keptInLastBlock == 0 ? fullBlocks : fullBlocks + 1
+        blocks.removeLast(blocks.count - keptBlocks)
+        if keptInLastBlock > 0 { blocks[fullBlocks].removeLast(blocks[fullBlocks].count - keptInLastBlock) }
     }
 
     /// Drops the entry and all before it.
     mutating func drop(through index: UInt64) {
         guard index > base.index, let term = term(at: index) else { return }
-        let first = base.index + 1
-        uncount(first...index)
+        let firstDroppedIndex = base.index + 1
+        subtractPayloadBytes(firstDroppedIndex...index)
         base = LogPosition(index: index, term: term)
         if isEmpty { return clear() }
         let droppedBlocks = Int((index + 1 - origin) >> Self.shift)
         blocks.removeFirst(droppedBlocks)
         origin += UInt64(droppedBlocks) << Self.shift
         // The first block may still contain dropped entries, so at least free their payloads.
-        for dropped in Swift.max(first, origin)..<index + 1 {
-            blocks[0][Int(dropped - origin)].payload = RaftPayload()
+        for droppedIndex in Swift.max(firstDroppedIndex, origin)..<index + 1 {
+            blocks[0][Int(droppedIndex - origin)].payload = RaftPayload()
         }
     }
 
@@ -93,7 +94,7 @@ struct RaftLog: Sendable {
         byteCount = 0
     }
 
-    private mutating func uncount(_ indices: ClosedRange<UInt64>) {
+    private mutating func subtractPayloadBytes(_ indices: ClosedRange<UInt64>) {
         for index in indices { byteCount -= self[index].payload.bytes.count }
     }
 
@@ -112,17 +113,17 @@ struct RaftLog: Sendable {
 
     /// The entries from an index on, within the limits. The first entry is included even if it exceeds `maxBytes`.
     func entries(from index: UInt64, maxBytes: Int, maxCount: Int) -> [RaftEntry] {
-        var found: [RaftEntry] = []
-        guard index > base.index, index <= last.index else { return found }
+        var result: [RaftEntry] = []
+        guard index > base.index, index <= last.index else { return result }
         var bytes = 0
         let end = Swift.min(last.index, index + UInt64(maxCount) - 1)
         for position in index...end {
             let entry = self[position]
             bytes += entry.size
-            if bytes > maxBytes, !found.isEmpty { break }
-            found.append(entry)
+            if bytes > maxBytes, !result.isEmpty { break }
+            result.append(entry)
         }
-        return found
+        return result
     }
 
     /// The last entry at or before `index` whose term is at most `term`. Later entries cannot match a peer's log that
@@ -130,8 +131,9 @@ struct RaftLog: Sendable {
     /// paragraphs).
     func lastPosition(through index: UInt64, termAtMost term: UInt64) -> LogPosition {
         var position = Swift.min(index, last.index)
-        while position > base.index, let own = self.term(at: position), own > term { position -= 1 }
-        return position >= base.index
-            ? LogPosition(index: position, term: self.term(at: position) ?? 0) : LogPosition(index: position, term: 0)
+        while position > base.index, let entryTerm = self.term(at: position), entryTerm > term { position -= 1 }
+        // The terms of entries before the base are unknown, and are reported as 0.
+        guard position >= base.index else { return LogPosition(index: position, term: 0) }
+        return LogPosition(index: position, term: self.term(at: position) ?? 0)
     }
 }

@@ -37,7 +37,7 @@ package struct SnapshotMark: Hashable, Sendable {
 package struct StoredState: Sendable {
     /// The last hard state written.
     package var hardState: HardState
-    /// The newest durable snapshot, or the beginning.
+    /// The newest durable snapshot, or `SnapshotMark.beginning(_:)` if none has been taken.
     package var snapshot: SnapshotMark
     /// The entries of the stored log, in order. The snapshot may cover some of them.
     package var entries: [RaftEntry]
@@ -61,16 +61,18 @@ package struct StoredState: Sendable {
     /// may have acknowledged the entries that are missing.
     package var damage: StoredDamage? {
         guard !isReplaced else { return nil }
-        var last = snapshot.position
+        var previous = snapshot.position
         for entry in entries where entry.index > snapshot.position.index {
-            guard entry.index == last.index + 1 else {
-                return StoredDamage(kind: .gap(behind: last), index: entry.index)
+            guard entry.index == previous.index + 1 else {
+                return StoredDamage(kind: .gap(behind: previous), index: entry.index)
             }
-            guard entry.term >= last.term else { return StoredDamage(kind: .order(behind: last), index: entry.index) }
+            guard entry.term >= previous.term else {
+                return StoredDamage(kind: .order(behind: previous), index: entry.index)
+            }
             if entry.kind == .membership, Membership(decoding: entry.payload.bytes) == nil {
                 return StoredDamage(kind: .membership, index: entry.index)
             }
-            last = LogPosition(index: entry.index, term: entry.term)
+            previous = LogPosition(index: entry.index, term: entry.term)
         }
         return nil
     }

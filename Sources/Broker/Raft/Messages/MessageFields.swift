@@ -36,9 +36,12 @@ extension ByteReader {
         var shift: UInt64 = 0
         while true {
             let next = try byte()
+            // The tenth byte has room for only one more bit.
             if shift == 63, next > 1 { throw .badNumber }
             value |= UInt64(next & 0x7f) << shift
-            if next & 0x80 == 0 {
+            let isLastByte = next & 0x80 == 0
+            if isLastByte {
+                // A final zero byte adds nothing, so the number has a shorter form.
                 if next == 0, shift > 0 { throw .badNumber }
                 return value
             }
@@ -80,6 +83,7 @@ extension ByteReader {
     }
 
     mutating func members() throws(RaftDecodingError) -> [MemberID] {
+        // A member takes at least one byte for its node and one for its incarnation.
         let count = try count(minimumSize: 2)
         guard count <= Membership.maxMembers else { throw .badMembership }
         var members: [MemberID] = []
@@ -131,7 +135,7 @@ extension [UInt8] {
 
     mutating func appendMembers(_ value: [MemberID]) {
         appendVarint(UInt64(value.count))
-        for one in value { appendMember(one) }
+        for member in value { appendMember(member) }
     }
 
     mutating func appendMembership(_ value: Membership) {

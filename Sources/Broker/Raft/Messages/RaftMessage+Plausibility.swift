@@ -33,14 +33,17 @@ extension RaftMessage {
     }
 
     private func isPlausible(_ position: LogPosition) -> Bool {
-        position.index < RaftBounds.max && position.term <= term && (position.index == 0) == (position.term == 0)
+        // Only the position before the first entry has index 0 or term 0, and it has both.
+        let areZerosConsistent = (position.index == 0) == (position.term == 0)
+        return position.index < RaftBounds.max && position.term <= term && areZerosConsistent
     }
 
     private func isPlausible(_ append: Append) -> Bool {
         guard isPlausible(append.previous), append.commit < RaftBounds.max else { return false }
-        var last = append.previous
+        var previous = append.previous
         for entry in append.entries {
-            guard entry.index == last.index + 1, entry.term >= last.term, entry.term > 0, entry.term <= term else {
+            guard entry.index == previous.index + 1, entry.term >= previous.term, entry.term > 0, entry.term <= term
+            else {
                 return false
             }
             if entry.kind == .membership {
@@ -48,8 +51,8 @@ extension RaftMessage {
                     return false
                 }
             }
-            last = LogPosition(index: entry.index, term: entry.term)
+            previous = LogPosition(index: entry.index, term: entry.term)
         }
-        return last.index < RaftBounds.max
+        return previous.index < RaftBounds.max
     }
 }

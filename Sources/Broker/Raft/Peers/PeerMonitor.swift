@@ -19,9 +19,9 @@ package struct PeerHeartbeat: Hashable, Sendable {
 
 /// The work that a monitor gives to its owner, who then empties this output and uses it again.
 package struct PeerOutput: Sendable {
-    /// To be sent.
+    /// The heartbeats to send.
     package var heartbeats: [PeerHeartbeat] = []
-    /// To be told to every group of the node, in this order.
+    /// The events to pass to every group of the node, in this order.
     package var events: [PeerEvent] = []
 
     package init() {}
@@ -64,7 +64,7 @@ package struct PeerMonitor: Sendable {
         var incarnation: UInt64 = 0
         /// The number of heartbeats sent to the peer since its last message; nil if it was never heard or contact was
         /// lost.
-        var silence: Int?
+        var silentHeartbeats: Int?
         var isUp = false
     }
 
@@ -103,7 +103,7 @@ package struct PeerMonitor: Sendable {
         nextHeartbeats = now
     }
 
-    /// When `tick` is to be called at the latest; nil without peers.
+    /// The latest time at which `tick` must be called; nil if there are no peers.
     package var nextDeadline: UInt64? { peers.isEmpty ? nil : nextHeartbeats }
 
     /// Whether a peer is up.
@@ -132,26 +132,26 @@ package struct PeerMonitor: Sendable {
         guard now >= nextHeartbeats else { return }
         nextHeartbeats = now + interval
         for peer in peers.indices {
-            if let silence = peers[peer].silence {
-                peers[peer].silence = silence + 1
-                if silence + 1 >= patience { lose(peer, into: &output) }
+            if let silentHeartbeats = peers[peer].silentHeartbeats {
+                peers[peer].silentHeartbeats = silentHeartbeats + 1
+                if silentHeartbeats + 1 >= patience { loseContact(peer, into: &output) }
             }
             send(to: peer, into: &output)
         }
     }
 
-    /// Handles a heartbeat. One of an earlier incarnation, or of an unknown node, is ignored.
+    /// Handles a heartbeat. It is ignored if it comes from an earlier incarnation or from an unknown node.
     package mutating func received(_ heartbeat: PeerHeartbeat, into output: inout PeerOutput) {
         guard heartbeat.to == node, heartbeat.incarnation > 0,
             let peer = peers.firstIndex(where: { $0.node == heartbeat.from }),
             heartbeat.incarnation >= peers[peer].incarnation
         else { return }
         if heartbeat.incarnation > peers[peer].incarnation {
-            lose(peer, into: &output)
+            loseContact(peer, into: &output)
             peers[peer].incarnation = heartbeat.incarnation
         }
-        let wasUnheard = peers[peer].silence == nil
-        peers[peer].silence = 0
+        let wasUnheard = peers[peer].silentHeartbeats == nil
+        peers[peer].silentHeartbeats = 0
         let peerHearsThisNode = heartbeat.heard == incarnation
         if !peerHearsThisNode { setDown(peer, into: &output) }
         let isComingUp = peerHearsThisNode && !peers[peer].isUp
@@ -167,13 +167,13 @@ package struct PeerMonitor: Sendable {
     /// busy link does not look silent.
     package mutating func heard(from node: UInt32) {
         guard let peer = peers.firstIndex(where: { $0.node == node && $0.isUp }) else { return }
-        peers[peer].silence = 0
+        peers[peer].silentHeartbeats = 0
     }
 
     /// The link to a node was closed or replaced. The node counts as down, even if it has not restarted.
     package mutating func linkReset(_ node: UInt32, into output: inout PeerOutput) {
         guard let peer = peers.firstIndex(where: { $0.node == node }) else { return }
-        lose(peer, into: &output)
+        loseContact(peer, into: &output)
     }
 
     /// Sends a heartbeat over a newly opened link, so that the node is up after one round trip instead of an interval
@@ -182,8 +182,8 @@ package struct PeerMonitor: Sendable {
         if let peer = peers.firstIndex(where: { $0.node == node }) { send(to: peer, into: &output) }
     }
 
-    private mutating func lose(_ peer: Int, into output: inout PeerOutput) {
-        peers[peer].silence = nil
+    private mutating func loseContact(_ peer: Int, into output: inout PeerOutput) {
+        peers[peer].silentHeartbeats = nil
         setDown(peer, into: &output)
     }
 
@@ -197,6 +197,6 @@ package struct PeerMonitor: Sendable {
         output.heartbeats.append(
             PeerHeartbeat(
                 from: node, to: peers[peer].node, incarnation: incarnation,
-                heard: peers[peer].silence == nil ? 0 : peers[peer].incarnation))
+                heard: peers[peer].silentHeartbeats == nil ? 0 : peers[peer].incarnation))
     }
 }

@@ -25,30 +25,30 @@ struct AcksDrill {
             did: "Held 10 deliveries without an ack.", timeout)
     }
 
-    private func filled(_ name: String, with count: Int) async throws -> String {
+    private func declareFilledQueue(_ name: String, with count: Int) async throws -> String {
         let queue = try await bench.declareQueue(name, on: bench.first)
         try await bench.publisher(at: bench.first).fill(0..<count, to: .queue(queue))
         return queue
     }
 
     private func automatic() async throws -> Outcome {
-        let queue = try await filled("automatic", with: Self.count)
+        let queue = try await declareFilledQueue("automatic", with: Self.count)
         let consumer = try await bench.connect(to: bench.first)
         try await consumer.consume(queue, prefetch: Self.prefetch, acks: .automatic)
         try await consumer.wait(for: "the deliveries") { $0.deliveries.count >= Self.count }
-        let held = consumer.takeDeliveries().count
+        let heldCount = consumer.takeDeliveries().count
         await consumer.crash()
         let returnedCount = try await bench.drain(queue, at: bench.first).count
-        let lost = Self.count - returnedCount
+        let lostCount = Self.count - returnedCount
         return Outcome(
             holds: returnedCount == 0,
-            "It held \(held.grouped): the prefetch does not apply here. "
-                + "\(returnedCount.grouped) came back; \(lost.grouped) were lost.",
-            figures: ["lost": lost])
+            "It held \(heldCount.grouped): the prefetch does not apply here. "
+                + "\(returnedCount.grouped) came back; \(lostCount.grouped) were lost.",
+            figures: ["lost": lostCount])
     }
 
     private func manual() async throws -> Outcome {
-        let queue = try await filled("manual", with: Self.count)
+        let queue = try await declareFilledQueue("manual", with: Self.count)
         let consumer = try await bench.connect(to: bench.first)
         try await consumer.consume(queue, prefetch: Self.prefetch, acks: .byHand)
         for _ in 0..<Self.processed / Self.prefetch {
@@ -59,20 +59,20 @@ struct AcksDrill {
             try await consumer.takeDeliveries(atLeast: Self.prefetch, waitingFor: "a full prefetch").map(\.number))
         await consumer.crash()
         let received = try await redeliveries(of: queue, expected: Self.count - Self.processed)
-        let lost = Set(Self.processed..<Self.count).subtracting(received.map(\.number)).count
-        let marked = Set(received.filter(\.isRedelivered).map(\.number))
+        let lostCount = Set(Self.processed..<Self.count).subtracting(received.map(\.number)).count
+        let redeliveredNumbers = Set(received.filter(\.isRedelivered).map(\.number))
         return Outcome(
-            holds: lost == 0 && marked == held,
-            "It held \(held.count). The next consumer got \(received.count), \(marked.count) of them marked; \(lost) were lost.",
-            figures: ["lost": lost, "redelivered": marked.count])
+            holds: lostCount == 0 && redeliveredNumbers == held,
+            "It held \(held.count). The next consumer got \(received.count), \(redeliveredNumbers.count) of them marked; \(lostCount) were lost.",
+            figures: ["lost": lostCount, "redelivered": redeliveredNumbers.count])
     }
 
     /// Returns the deliveries that a new consumer receives from the queue.
     private func redeliveries(of queue: String, expected: Int) async throws -> [DrillClient.Delivery] {
         let count = try await bench.count(queue, at: bench.first, becoming: expected) ?? 0
-        let next = try await bench.connect(to: bench.first)
-        try await next.consume(queue, acks: .automatic)
-        return try await next.takeDeliveries(atLeast: count, waitingFor: "the messages of the queue")
+        let nextConsumer = try await bench.connect(to: bench.first)
+        try await nextConsumer.consume(queue, acks: .automatic)
+        return try await nextConsumer.takeDeliveries(atLeast: count, waitingFor: "the messages of the queue")
     }
 
     private func timeout() async throws -> Outcome {
@@ -80,17 +80,17 @@ struct AcksDrill {
             throw DrillError.skipped(
                 "the timeout is a broker setting, usually 30 minutes; use the embedded cluster to test it")
         }
-        let queue = try await filled("timeout", with: 10)
+        let queue = try await declareFilledQueue("timeout", with: 10)
         let consumer = try await bench.connect(to: bench.first)
         let begin = ContinuousClock.now
         try await consumer.consume(queue, prefetch: 10, acks: .byHand)
         try await consumer.wait(for: "the channel to close") { $0.end != nil }
         let waited = ContinuousClock.now - begin
         guard case .refused(let code, _)? = consumer.end else { throw consumer.end ?? .disconnected }
-        let marked = try await redeliveries(of: queue, expected: 10).count(where: \.isRedelivered)
+        let redeliveredCount = try await redeliveries(of: queue, expected: 10).count(where: \.isRedelivered)
         return Outcome(
-            holds: code == 406 && waited >= limit && marked == 10,
-            "With a limit of \(limit.words) the broker closed the channel after \(waited.words) (\(code)); \(marked) came "
-                + "back, marked.", figures: ["waited_ms": waited.milliseconds.whole, "redelivered": marked])
+            holds: code == 406 && waited >= limit && redeliveredCount == 10,
+            "With a limit of \(limit.words) the broker closed the channel after \(waited.words) (\(code)); \(redeliveredCount) came "
+                + "back, marked.", figures: ["waited_ms": waited.milliseconds.whole, "redelivered": redeliveredCount])
     }
 }

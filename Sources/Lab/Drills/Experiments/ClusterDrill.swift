@@ -13,7 +13,7 @@ struct ClusterDrill {
         try await bench.check(
             "Every node knows every queue.",
             did: "Declared a classic queue on each node, published through the next node, and counted through all.",
-            needs: [.nodes(2)], known)
+            needs: [.nodes(2)], checkQueuesAreKnown)
         try await bench.check(
             "A classic queue's messages are only on its home node: they are unavailable until that node is back.",
             did:
@@ -22,22 +22,22 @@ struct ClusterDrill {
             needs: [.nodes(3), .crashes], isMain: true, homeLost)
     }
 
-    private func known() async throws -> Outcome {
+    private func checkQueuesAreKnown() async throws -> Outcome {
         let nodes = bench.nodes
         var table = DrillReport.Table(["declared on"] + nodes.map(\.name))
-        var found = 0
+        var completeAnswers = 0
         for node in nodes {
             let queue = try await bench.declareQueue("on-\(node.place + 1)", on: node)
             let next = nodes[(node.place + 1) % nodes.count]
             try await bench.publisher(at: next).publishAndWait(0..<Self.count, to: .queue(queue))
             var counts: [Int?] = []
             for other in nodes { counts.append(try await bench.count(queue, at: other)) }
-            found += counts.count { $0 == Self.count }
+            completeAnswers += counts.count { $0 == Self.count }
             table.rows.append([node.name] + counts.map { $0?.grouped ?? "404" })
         }
         return Outcome(
-            holds: found == nodes.count * nodes.count,
-            "\(found) of \(nodes.count * nodes.count) answers had all \(Self.count) messages.", table: table)
+            holds: completeAnswers == nodes.count * nodes.count,
+            "\(completeAnswers) of \(nodes.count * nodes.count) answers had all \(Self.count) messages.", table: table)
     }
 
     /// Asks a node whether a queue exists. RabbitMQ 3.10 and Warren answer 404 at once if the queue's node is down.
@@ -62,27 +62,30 @@ struct ClusterDrill {
         try await bench.publisher(at: home).fill(0..<Self.count, to: .init(exchange: exchange))
         try await bench.crash(home)
         let other = bench.running[0]
-        let meanwhile = try await answer(about: queue, at: other)
+        let answerWhileDown = try await answer(about: queue, at: other)
         let client = try await bench.publisher(at: other)
-        let mandatory = try await client.publishAndWait(100..<110, to: .init(exchange: exchange))
-        let plain = try await client.publishAndWait(110..<120, to: .init(exchange: exchange, isMandatory: false))
+        let mandatoryAnswers = try await client.publishAndWait(100..<110, to: .init(exchange: exchange))
+        let plainAnswers = try await client.publishAndWait(110..<120, to: .init(exchange: exchange, isMandatory: false))
         try await bench.restartAll()
-        let back = Set(try await bench.drain(queue, at: other))
-        func lost(_ answers: [DrillClient.Answer]) -> Int {
-            answers.count { $0.kind == .confirmed && !back.contains($0.number) }
+        let recoveredNumbers = Set(try await bench.drain(queue, at: other))
+        func confirmedButLost(_ answers: [DrillClient.Answer]) -> Int {
+            answers.count { $0.kind == .confirmed && !recoveredNumbers.contains($0.number) }
         }
         func row(_ name: String, _ answers: [DrillClient.Answer]) -> [String] {
-            [name] + [answers.confirmed, answers.refused, answers.returned, lost(answers)].map(\.grouped)
+            [name] + [answers.confirmed, answers.refused, answers.returned, confirmedButLost(answers)].map(\.grouped)
         }
-        let recovered = back.count { $0 < Self.count }
+        let recoveredCount = recoveredNumbers.count { $0 < Self.count }
         return Outcome(
-            holds: !meanwhile.isThere && recovered == Self.count && lost(mandatory) == 0,
-            "Meanwhile \(other.name) \(meanwhile.words). After the restart \(recovered) "
+            holds: !answerWhileDown.isThere && recoveredCount == Self.count && confirmedButLost(mandatoryAnswers) == 0,
+            "Meanwhile \(other.name) \(answerWhileDown.words). After the restart \(recoveredCount) "
                 + "of \(Self.count) were back."
-                + (lost(plain) > 0 ? " Publishes without mandatory were confirmed and lost." : ""),
-            figures: ["back": recovered, "confirmed_and_lost": lost(mandatory) + lost(plain)],
+                + (confirmedButLost(plainAnswers) > 0 ? " Publishes without mandatory were confirmed and lost." : ""),
+            figures: [
+                "back": recoveredCount,
+                "confirmed_and_lost": confirmedButLost(mandatoryAnswers) + confirmedButLost(plainAnswers),
+            ],
             table: DrillReport.Table(
                 ["published meanwhile", "ack", "nack", "returned", "acked and lost"],
-                rows: [row("with mandatory", mandatory), row("without", plain)]))
+                rows: [row("with mandatory", mandatoryAnswers), row("without", plainAnswers)]))
     }
 }

@@ -43,17 +43,18 @@ struct ConfirmsDrill {
             let answers = try await client.publishAndWait(
                 [number], to: .init(exchange: exchange, isPersistent: number >= 100))
             waits += answers.map(\.waited)
+            // Numbers start at 0, so each queue must hold `number + 1` messages by now.
             for queue in queues where try await witness.count(queue) <= number { earlyConfirms += 1 }
         }
-        let transient = waits[..<100].sorted()[50]
-        let persistent = waits[100...].sorted()[50]
+        let transientMedian = waits[..<100].sorted()[50]
+        let persistentMedian = waits[100...].sorted()[50]
         var outcome = Outcome(
             holds: earlyConfirms == 0,
             "\(earlyConfirms) confirms came before the message was in a queue. The median confirm took "
-                + "\(transient.words) for transient messages and \(persistent.words) for persistent ones.",
+                + "\(transientMedian.words) for transient messages and \(persistentMedian.words) for persistent ones.",
             figures: ["early": earlyConfirms])
-        outcome.figures["transient_ms"] = transient.milliseconds
-        outcome.figures["persistent_ms"] = persistent.milliseconds
+        outcome.figures["transient_ms"] = transientMedian.milliseconds
+        outcome.figures["persistent_ms"] = persistentMedian.milliseconds
         return outcome
     }
 
@@ -69,12 +70,12 @@ struct ConfirmsDrill {
             try await bench.restartAll()
         }
         let lost = traffic.ledger.missing
-        let limit =
+        let caveat =
             bench.target.control?.cutsPower == true ? "" : " Only a crash of the whole machine tests the disk itself."
         return Outcome(
             holds: lost == 0,
             "\(confirmedBeforeCrash.grouped) messages were confirmed before the crash; "
-                + "\(lost.grouped) were lost.\(limit)",
+                + "\(lost.grouped) were lost.\(caveat)",
             figures: ["confirmed": confirmedBeforeCrash, "lost": lost])
     }
 
@@ -85,18 +86,18 @@ struct ConfirmsDrill {
         let answers = try await client.publishAndWait(0..<15, to: .queue(queue))
         let count = try await client.count(queue)
         return Outcome(
-            holds: (answers.confirmed, answers.refused, count) == (10, 5, 10),
+            holds: answers.confirmed == 10 && answers.refused == 5 && count == 10,
             "\(answers.confirmed) acks and \(answers.refused) nacks came; the queue has \(count) messages.")
     }
 
     private func unroutable() async throws -> Outcome {
         let exchange = try await bench.declareExchange("unbound", to: [])
         let client = try await bench.publisher(at: bench.first)
-        let plain = try await client.publishAndWait(0..<10, to: .init(exchange: exchange, isMandatory: false))
-        let mandatory = try await client.publishAndWait(10..<20, to: .init(exchange: exchange))
+        let plainAnswers = try await client.publishAndWait(0..<10, to: .init(exchange: exchange, isMandatory: false))
+        let mandatoryAnswers = try await client.publishAndWait(10..<20, to: .init(exchange: exchange))
         return Outcome(
-            holds: plain.confirmed == 10 && mandatory.returned == 10,
-            "Without mandatory \(plain.confirmed) were confirmed and silently dropped. With it \(mandatory.returned) "
+            holds: plainAnswers.confirmed == 10 && mandatoryAnswers.returned == 10,
+            "Without mandatory \(plainAnswers.confirmed) were confirmed and silently dropped. With it \(mandatoryAnswers.returned) "
                 + "came back before their confirm.")
     }
 
@@ -124,12 +125,14 @@ struct ConfirmsDrill {
             ("batches of 100", "batches", try await bench.rate(confirmingBatchesOf: 100)),
             ("asynchronously", "asynchronous", try await bench.asynchronousRate()),
         ]
-        let single = ways[0].rate
+        let singleRate = ways[0].rate
+        let asynchronousRate = ways[2].rate
         return Outcome(
-            measured: "Asynchronous confirms are \((ways[2].rate / single).rough) times as fast.",
-            figures: Dictionary(uniqueKeysWithValues: ways.map { ("\($1)_per_second", $2.whole) }),
+            measured: "Asynchronous confirms are \((asynchronousRate / singleRate).rough) times as fast.",
+            figures: Dictionary(uniqueKeysWithValues: ways.map { ("\($0.key)_per_second", $0.rate.whole) }),
             table: DrillReport.Table(
                 ["confirms", "messages/s", "faster by"],
-                rows: ways.map { [$0, $2.whole.grouped, "\(($2 / single).rough)×"] }, bars: ways.map(\.rate)))
+                rows: ways.map { [$0.title, $0.rate.whole.grouped, "\(($0.rate / singleRate).rough)×"] },
+                bars: ways.map(\.rate)))
     }
 }

@@ -58,40 +58,42 @@ struct DurabilityDrill {
         for node in bench.nodes.reversed() { try await bench.crash(node) }
         try await bench.restartAll()
         var table = DrillReport.Table(["exchange", "queue", "message", "what came back"])
-        var lost = 0
+        var lostItems = 0
         var transientKept = 0
         for testCase in cases {
-            var back = "refused: no transient queues"
+            var survivorsText = "refused: no transient queues"
             if let names = testCase.names {
                 let (hasExchange, count, isBound) = try await inspect(
                     names.exchange, names.queue, testCase.isQueueDurable)
-                // Both lists are in this order: exchange, queue, binding, messages.
-                let found = [hasExchange, count != nil, isBound, count ?? 0 > 0]
-                let promised = [
-                    testCase.isExchangeDurable, testCase.isQueueDurable,
-                    testCase.isExchangeDurable && testCase.isQueueDurable,
-                    testCase.isQueueDurable && testCase.isPersistent,
+                let messageCount = count ?? 0
+                let isBindingDurable = testCase.isExchangeDurable && testCase.isQueueDurable
+                let areMessagesDurable = testCase.isQueueDurable && testCase.isPersistent
+                let items: [(name: String, isDurable: Bool, survived: Bool)] = [
+                    ("exchange", testCase.isExchangeDurable, hasExchange),
+                    ("queue", testCase.isQueueDurable, count != nil),
+                    ("binding", isBindingDurable, isBound),
+                    (messageCount.counting("message"), areMessagesDurable, messageCount > 0),
                 ]
-                let isMissingSomeMessages = promised[3] && found[3] && count != Self.count
-                lost += zip(promised, found).count { $0 && !$1 }
-                if isMissingSomeMessages { lost += 1 }
-                transientKept += zip(promised, found).count { !$0 && $1 }
-                let things = zip(["exchange", "queue", "binding", (count ?? 0).counting("message")], found).filter(\.1)
-                    .map(\.0)
-                back = things.isEmpty ? "nothing" : things.joined(separator: ", ")
+                let isMissingSomeMessages = areMessagesDurable && messageCount > 0 && messageCount != Self.count
+                lostItems += items.count { $0.isDurable && !$0.survived }
+                if isMissingSomeMessages { lostItems += 1 }
+                transientKept += items.count { !$0.isDurable && $0.survived }
+                let survivors = items.filter(\.survived).map(\.name)
+                survivorsText = survivors.isEmpty ? "nothing" : survivors.joined(separator: ", ")
             }
             func word(_ isKept: Bool, _ kept: String = "durable") -> String { isKept ? kept : "transient" }
             table.rows.append([
                 word(testCase.isExchangeDurable), word(testCase.isQueueDurable),
-                word(testCase.isPersistent, "persistent"), back,
+                word(testCase.isPersistent, "persistent"), survivorsText,
             ])
         }
         return Outcome(
-            holds: lost == 0,
-            (lost == 0 ? "Everything durable came back." : "\(lost.counting("durable item")) did not come back.")
+            holds: lostItems == 0,
+            (lostItems == 0
+                ? "Everything durable came back." : "\(lostItems.counting("durable item")) did not come back.")
                 + (transientKept == 0
                     ? " Nothing transient did." : " So did some transient items; do not rely on that."),
-            figures: ["lost": lost, "transient_kept": transientKept], table: table)
+            figures: ["lost": lostItems, "transient_kept": transientKept], table: table)
     }
 
     /// Whether the exchange exists, how many messages the queue has, and whether a new message gets there.
@@ -116,9 +118,9 @@ struct DurabilityDrill {
     // MARK: Rules of queues
 
     private func rules() async throws -> Outcome {
-        let dead = try await bench.declareQueue("dead", on: bench.first)
-        let unbound = try await bench.declareExchange("unbound", to: [])
-        let working = try await bench.declareExchange("dead", to: [dead])
+        let deadLetterQueue = try await bench.declareQueue("dead", on: bench.first)
+        let unboundExchange = try await bench.declareExchange("unbound", to: [])
+        let boundExchange = try await bench.declareExchange("dead", to: [deadLetterQueue])
         func expiring(to exchange: String) -> FieldTable {
             ["x-message-ttl": .int32(100), "x-dead-letter-exchange": .string(exchange)]
         }
@@ -131,24 +133,28 @@ struct DurabilityDrill {
             ("expires after 2 s", ["x-expires": .int32(2000)], nil, 0),
             ("TTL 0.1 s", ["x-message-ttl": .int32(100)], 0, 0),
             ("TTL, dead-letter exchange is missing", expiring(to: bench.prefix + "missing"), 0, 0),
-            ("TTL, dead-letter exchange is unbound", expiring(to: unbound), 0, 0),
+            ("TTL, dead-letter exchange is unbound", expiring(to: unboundExchange), 0, 0),
             ("TTL, dead-letters to itself", expiring(to: ""), 0, 0),
-            ("TTL, dead-letter queue", expiring(to: working), 0, Self.count),
+            ("TTL, dead-letter queue", expiring(to: boundExchange), 0, Self.count),
         ]
         var table = DrillReport.Table(["queue", "kept", "dead letters", "lost"])
-        var wrong: [String] = []
+        var failedCases: [String] = []
+        let autoDeleteCase = 2
         for (number, testCase) in cases.enumerated() {
-            let kept = try await keptMessages(
-                "rule-\(number)", testCase.arguments, isAutoDelete: number == 2, expected: testCase.kept)
-            let letters = try await bench.count(dead, at: bench.first, becoming: testCase.dead) ?? 0
-            if kept != testCase.kept || letters != testCase.dead { wrong.append(testCase.words) }
-            table.rows.append([testCase.words, "\(kept ?? 0)", "\(letters)", "\(Self.count - (kept ?? 0) - letters)"])
+            let keptCount = try await keptMessages(
+                "rule-\(number)", testCase.arguments, isAutoDelete: number == autoDeleteCase, expected: testCase.kept)
+            let deadLetterCount = try await bench.count(deadLetterQueue, at: bench.first, becoming: testCase.dead) ?? 0
+            if keptCount != testCase.kept || deadLetterCount != testCase.dead { failedCases.append(testCase.words) }
+            table.rows.append([
+                testCase.words, "\(keptCount ?? 0)", "\(deadLetterCount)",
+                "\(Self.count - (keptCount ?? 0) - deadLetterCount)",
+            ])
         }
         return Outcome(
-            holds: wrong.isEmpty,
-            wrong.isEmpty
+            holds: failedCases.isEmpty,
+            failedCases.isEmpty
                 ? "Each queue dropped what its settings say, and the publisher was not notified."
-                : "These did not do what their settings say: \(wrong.joined(separator: "; ")).", table: table)
+                : "These did not do what their settings say: \(failedCases.joined(separator: "; ")).", table: table)
     }
 
     private func keptMessages(_ name: String, _ arguments: FieldTable, isAutoDelete: Bool, expected: Int?) async throws
@@ -161,7 +167,9 @@ struct DurabilityDrill {
         if isAutoDelete { try await client.consume(queue, prefetch: 1, acks: .byHand) }
         await client.close()
         // Counting the messages is a use of the queue, which would keep it from expiring.
-        if let unused = arguments["x-expires"]?.integer { try await Task.sleep(for: .milliseconds(unused) * 2) }
+        if let expiryMilliseconds = arguments["x-expires"]?.integer {
+            try await Task.sleep(for: .milliseconds(expiryMilliseconds) * 2)
+        }
         return try await bench.count(queue, at: bench.first, becoming: expected)
     }
 }

@@ -76,10 +76,10 @@ struct EndToEndDrill {
 
     /// Crashes one node, and in one of four cases a second node while the first is down. Then restarts them.
     private func crashNodes(counting count: inout Int) async throws {
-        let wanted = bench.random(in: 1...4) == 1 ? 2 : 1
-        for _ in 0..<min(bench.nodes.count, wanted) {
-            let running = bench.running
-            try await bench.crash(running[bench.random(in: 0...running.count - 1)])
+        let victimCount = bench.random(in: 1...4) == 1 ? 2 : 1
+        for _ in 0..<min(bench.nodes.count, victimCount) {
+            let runningNodes = bench.running
+            try await bench.crash(runningNodes[bench.random(in: 0...runningNodes.count - 1)])
             count += 1
             try await pause()
         }

@@ -16,22 +16,26 @@ struct MirroredDrill {
             did: "Mirrored a queue with \(Self.older.grouped) messages, waited until the mirrors had them, added "
                 + "\(Self.newer), and \(bench.crashed) the leader.", needs: Self.needs
         ) {
-            let (old, new) = try await failOver("synced", ["ha-sync-mode": "automatic"])
-            return Outcome(holds: old == 0 && new == 0, words(old, new), figures: ["lost": old + new])
+            let (olderLost, newerLost) = try await failOver("synced", ["ha-sync-mode": "automatic"])
+            return Outcome(
+                holds: olderLost == 0 && newerLost == 0, words(olderLost, newerLost),
+                figures: ["lost": olderLost + newerLost])
         }
         try await bench.check(
             "A mirror that is promoted out of sync loses the messages from before it joined.",
             did: "Did the same with ha-sync-mode manual and ha-promote-on-failure always, RabbitMQ's defaults.",
             needs: Self.needs
         ) {
-            let (old, new) = try await failOver(
+            let (olderLost, newerLost) = try await failOver(
                 "unsynced", ["ha-sync-mode": "manual", "ha-promote-on-failure": "always"])
-            return Outcome(holds: old == Self.older && new == 0, words(old, new), figures: ["lost": old + new])
+            return Outcome(
+                holds: olderLost == Self.older && newerLost == 0, words(olderLost, newerLost),
+                figures: ["lost": olderLost + newerLost])
         }
     }
 
-    private func words(_ old: Int, _ new: Int) -> String {
-        "The new leader was missing \(old.grouped) of the \(Self.older.grouped) older messages, and \(new) of the "
+    private func words(_ olderLost: Int, _ newerLost: Int) -> String {
+        "The new leader was missing \(olderLost.grouped) of the \(Self.older.grouped) older messages, and \(newerLost) of the "
             + "\(Self.newer) newer ones. All had been confirmed."
     }
 
@@ -47,17 +51,19 @@ struct MirroredDrill {
         let client = try await bench.publisher(at: leader)
         try await client.fill(0..<Self.older, to: .queue(queue))
         try await bench.setPolicy(settings.merging(["ha-mode": "all"]) { $1 }, for: queue)
-        let otherNodes = bench.nodes.count - 1
+        let mirrorCount = bench.nodes.count - 1
         try await bench.wait(for: "the mirrors") {
             let info = try await bench.describe(queue)
             let readyMirrors = settings["ha-sync-mode"] == "automatic" ? info?.synchronisedMirrors : info?.mirrors
-            return readyMirrors?.count ?? 0 >= otherNodes ? true : nil
+            let readyCount = readyMirrors?.count ?? 0
+            return readyCount >= mirrorCount ? true : nil
         }
         try await client.fill(Self.older..<Self.older + Self.newer, to: .queue(queue))
         try await bench.crash(leader)
-        let found = Set(try await bench.drain(queue, at: bench.running[0]))
+        let survivingNumbers = Set(try await bench.drain(queue, at: bench.running[0]))
         try await bench.restartAll()
-        let olderFound = found.count { $0 < Self.older }
-        return (Self.older - olderFound, Self.newer - (found.count - olderFound))
+        let olderFound = survivingNumbers.count { $0 < Self.older }
+        let newerFound = survivingNumbers.count - olderFound
+        return (Self.older - olderFound, Self.newer - newerFound)
     }
 }

@@ -29,13 +29,14 @@ struct PrefetchDrill {
         try await bench.publisher(at: bench.first).fill(0..<100, to: .queue(queue))
         let consumer = try await bench.connect(to: bench.first)
         try await consumer.consume(queue, prefetch: 10, acks: .byHand)
-        let first = try await held(by: consumer, of: queue, atLeast: 10)
-        consumer.acknowledge(through: first[2])
-        let more = try await held(by: consumer, of: queue, atLeast: 3)
-        let ready = try await consumer.count(queue)
+        let firstDeliveries = try await held(by: consumer, of: queue, atLeast: 10)
+        consumer.acknowledge(through: firstDeliveries[2])
+        let laterDeliveries = try await held(by: consumer, of: queue, atLeast: 3)
+        let readyCount = try await consumer.count(queue)
         return Outcome(
-            holds: (first.count, more.count, ready) == (10, 3, 87),
-            "It got \(first.count), and after the acks \(more.count) more; \(ready) stayed in the queue.")
+            holds: firstDeliveries.count == 10 && laterDeliveries.count == 3 && readyCount == 87,
+            "It got \(firstDeliveries.count), and after the acks \(laterDeliveries.count) more; \(readyCount) stayed in the queue."
+        )
     }
 
     /// Waits for at least `count` new deliveries, and returns all that the broker has sent. A passive `queue.declare`
@@ -44,41 +45,43 @@ struct PrefetchDrill {
     private func held(by consumer: DrillClient, of queue: String, atLeast count: Int) async throws -> [DrillClient
         .Delivery]
     {
-        let first = try await consumer.takeDeliveries(atLeast: count, waitingFor: "\(count) deliveries")
+        let awaitedDeliveries = try await consumer.takeDeliveries(atLeast: count, waitingFor: "\(count) deliveries")
         _ = try await consumer.count(queue)
-        return first + consumer.takeDeliveries()
+        return awaitedDeliveries + consumer.takeDeliveries()
     }
 
     private func curve() async throws -> Outcome {
         let queue = try await bench.declareQueue("curve", on: bench.first)
         let publisher = try await bench.publisher(at: bench.first)
+        // The backlog is 40,000 messages for each second of measuring time.
         let backlog = max(2000, (bench.options.measuring / .seconds(1) * 40_000).whole)
         var samples = Self.sizes.map { _ in [Double]() }
         // Each round measures every prefetch once, so that other work on the machine disturbs all results equally.
         for round in 1...3 {
-            for (place, size) in Self.sizes.enumerated() {
+            for (index, size) in Self.sizes.enumerated() {
                 bench.reportProgress("Round \(round) of 3, prefetch \(Self.words(size)).")
-                let missing = max(0, backlog - (try await publisher.count(queue)))
-                try await publisher.fill(0..<missing, to: .init(key: queue, isPersistent: false))
-                samples[place].append(try await rate(of: queue, backlog: backlog, prefetch: size))
+                let missingCount = max(0, backlog - (try await publisher.count(queue)))
+                try await publisher.fill(0..<missingCount, to: .init(key: queue, isPersistent: false))
+                samples[index].append(try await rate(of: queue, backlog: backlog, prefetch: size))
             }
         }
         // The median of the three rounds.
         let rates = samples.map { $0.sorted()[1] }
-        let best = rates.max() ?? 0
-        let smallest = Self.sizes[rates.firstIndex { $0 >= best * Self.goodEnoughShare } ?? 0]
+        let bestRate = rates.max() ?? 0
+        let firstGoodIndex = rates.firstIndex { $0 >= bestRate * Self.goodEnoughShare } ?? 0
+        let smallestGoodPrefetch = Self.sizes[firstGoodIndex]
         var figures = Dictionary(
             uniqueKeysWithValues: zip(Self.sizes, rates).map { ("prefetch_\($0)_per_second", $1.whole) })
-        figures["smallest_good_prefetch"] = smallest
+        figures["smallest_good_prefetch"] = smallestGoodPrefetch
         return Outcome(
-            measured: smallest == 0
+            measured: smallestGoodPrefetch == 0
                 ? "Even a prefetch of 1,000 stays below 95 % of the unlimited rate."
-                : "The smallest prefetch with 95 % of the best rate is \(smallest.grouped).",
+                : "The smallest prefetch with 95 % of the best rate is \(smallestGoodPrefetch.grouped).",
             figures: figures,
             table: DrillReport.Table(
                 ["prefetch", "messages/s", "of the best"],
                 rows: zip(Self.sizes, rates).map {
-                    [Self.words($0), $1.whole.grouped, "\(($1 / best * 100).whole) %"]
+                    [Self.words($0), $1.whole.grouped, "\(($1 / bestRate * 100).whole) %"]
                 }, bars: rates))
     }
 
@@ -101,24 +104,26 @@ struct PrefetchDrill {
     private func memory() async throws -> Outcome {
         let count = 10_000
         let bytes = 1000
-        var held: [Int] = []
-        for prefetch in [100, 0] {
+        let prefetches = [100, 0]
+        var heldCounts: [Int] = []
+        for prefetch in prefetches {
             let queue = try await bench.declareQueue("memory-\(prefetch)", on: bench.first)
             try await bench.publisher(at: bench.first).fill(
                 0..<count, to: .init(key: queue, isPersistent: false, bodyBytes: bytes))
             let consumer = try await bench.connect(to: bench.first)
             try await consumer.consume(queue, prefetch: prefetch, acks: .byHand)
-            held.append(try await self.held(by: consumer, of: queue, atLeast: prefetch == 0 ? count : prefetch).count)
+            let expectedCount = prefetch == 0 ? count : prefetch
+            heldCounts.append(try await held(by: consumer, of: queue, atLeast: expectedCount).count)
         }
-        let megabytes = held.map { (Double($0 * bytes) / 1e6).rough }
+        let megabytes = heldCounts.map { (Double($0 * bytes) / 1e6).rough }
         return Outcome(
-            holds: held == [100, count],
+            holds: heldCounts == [100, count],
             "Its client had to keep \(megabytes[0]) MB of bodies with a prefetch, and \(megabytes[1]) MB without.",
-            figures: ["bytes_with_prefetch": held[0] * bytes, "bytes_without_prefetch": held[1] * bytes],
+            figures: ["bytes_with_prefetch": heldCounts[0] * bytes, "bytes_without_prefetch": heldCounts[1] * bytes],
             table: DrillReport.Table(
                 ["prefetch", "held", "bodies, MB"],
-                rows: (0..<2).map { [Self.words([100, 0][$0]), held[$0].grouped, megabytes[$0]] },
-                bars: held.map(Double.init)))
+                rows: prefetches.indices.map { [Self.words(prefetches[$0]), heldCounts[$0].grouped, megabytes[$0]] },
+                bars: heldCounts.map(Double.init)))
     }
 
     private static func words(_ prefetch: Int) -> String { prefetch == 0 ? "unlimited" : prefetch.grouped }

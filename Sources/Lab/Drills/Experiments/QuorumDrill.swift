@@ -48,7 +48,8 @@ struct QuorumDrill {
         try await bench.settle()
         guard !bench.target.management.isEmpty else { return (queue, leader) }
         let members = try await bench.wait(for: "the members of the queue") {
-            try await bench.describe(queue)?.online.flatMap { $0.count == bench.nodes.count ? $0 : nil }
+            let onlineMembers = try await bench.describe(queue)?.online
+            return onlineMembers?.count == bench.nodes.count ? onlineMembers : nil
         }
         if let unknownNode = Set(members).subtracting(bench.nodes.map(\.name)).min() {
             throw DrillError.skipped("the broker has put a member on \(unknownNode), whose address was not given")
@@ -59,7 +60,8 @@ struct QuorumDrill {
     private func leaderDies() async throws -> Outcome {
         let (queue, leader) = try await declareWithAllMembers("leader")
         let traffic = Traffic(bench, queue: queue)
-        try await traffic.run(publishers: Array(bench.nodes.filter { $0 != leader }.prefix(1))) {
+        let followers = bench.nodes.filter { $0 != leader }
+        try await traffic.run(publishers: Array(followers.prefix(1))) {
             try await traffic.waitForConfirms(Self.count)
             traffic.beginOutage()
             try await bench.crash(leader)
@@ -126,24 +128,27 @@ struct QuorumDrill {
     }
 
     private func poison() async throws -> Outcome {
-        let dead = try await declare("dead").queue
+        let deadLetterQueue = try await declare("dead").queue
         let deadLettering: FieldTable = [
-            "x-dead-letter-exchange": .string(""), "x-dead-letter-routing-key": .string(dead),
+            "x-dead-letter-exchange": .string(""), "x-dead-letter-routing-key": .string(deadLetterQueue),
             "x-dead-letter-strategy": .string("at-least-once"), "x-overflow": .string("reject-publish"),
         ]
         var table = DrillReport.Table(["queue", "deliveries", "kept", "dead letters"])
         var holds = true
-        // The index of each case is also the number of dead letters that it should produce: 0, then 1.
-        for (letters, (words, arguments)) in [
-            ("no dead-letter exchange", [:]), ("dead-letters at least once", deadLettering),
-        ].enumerated() {
-            let queue = try await declare("poison-\(letters)", arguments.with(["x-delivery-limit": .int32(2)])).queue
+        let cases: [(words: String, arguments: FieldTable, deadLetters: Int)] = [
+            ("no dead-letter exchange", [:], 0), ("dead-letters at least once", deadLettering, 1),
+        ]
+        for (words, arguments, expectedDeadLetters) in cases {
+            let limitedArguments = arguments.with(["x-delivery-limit": .int32(2)])
+            let queue = try await declare("poison-\(expectedDeadLetters)", limitedArguments).queue
             try await bench.publisher(at: bench.last).fill([0], to: .queue(queue))
             let deliveries = try await crashConsumers(of: queue)
-            let kept = try await bench.drain(queue, at: bench.last).count
-            let found = try await bench.count(dead, at: bench.last, becoming: letters) ?? 0
-            holds = holds && (deliveries, kept, found) == (3, 0, letters)
-            table.rows.append([words] + [deliveries, kept, found].map(\.grouped))
+            let keptCount = try await bench.drain(queue, at: bench.last).count
+            let deadLetterCount =
+                try await bench.count(deadLetterQueue, at: bench.last, becoming: expectedDeadLetters) ?? 0
+            // A delivery limit of 2 allows the first delivery and two redeliveries.
+            holds = holds && deliveries == 3 && keptCount == 0 && deadLetterCount == expectedDeadLetters
+            table.rows.append([words] + [deliveries, keptCount, deadLetterCount].map(\.grouped))
         }
         return Outcome(
             holds: holds,

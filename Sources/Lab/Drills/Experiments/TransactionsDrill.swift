@@ -73,8 +73,8 @@ struct TransactionsDrill {
         try await bench.publisher(at: bench.first).fill(0..<10, to: .queue(queue))
         let client = try await transacting(at: bench.first)
         try await client.consume(queue, prefetch: 10, acks: .byHand)
-        let held = try await client.takeDeliveries(atLeast: 10, waitingFor: "10 deliveries")
-        client.acknowledge(through: held[9])
+        let deliveries = try await client.takeDeliveries(atLeast: 10, waitingFor: "10 deliveries")
+        client.acknowledge(through: deliveries[9])
         client.publish(10..<20, to: .queue(queue))
         try await client.call(TxRollback())
         try await client.call(TxCommit())
@@ -82,33 +82,36 @@ struct TransactionsDrill {
         // Give the broker time to requeue the deliveries of the closed connection.
         _ = try await bench.count(queue, at: bench.first, becoming: 10)
         let remaining = try await bench.drain(queue, at: bench.first)
-        let old = remaining.count { $0 < 10 }
-        let new = remaining.count { $0 >= 10 }
+        let requeuedCount = remaining.count { $0 < 10 }
+        let publishedCount = remaining.count { $0 >= 10 }
         return Outcome(
-            holds: old == 10 && new == 0,
-            "\(new) of the published messages arrived; \(old) of the acknowledged ones were still in the queue.")
+            holds: requeuedCount == 10 && publishedCount == 0,
+            "\(publishedCount) of the published messages arrived; \(requeuedCount) of the acknowledged ones were still in the queue."
+        )
     }
 
     private func fullQueue() async throws -> Outcome {
         let limit: FieldTable = ["x-max-length": .int32(5), "x-overflow": .string("reject-publish")]
-        let free = try await bench.declareQueue("free", on: bench.first)
-        let full = try await bench.declareQueue("full", on: bench.first, FieldTable.classic.with(limit))
+        let freeQueue = try await bench.declareQueue("free", on: bench.first)
+        let fullQueue = try await bench.declareQueue("full", on: bench.first, FieldTable.classic.with(limit))
         let client = try await transacting(at: bench.first)
-        for queue in [free, full] { client.publish(0..<10, to: .queue(queue)) }
+        for queue in [freeQueue, fullQueue] { client.publish(0..<10, to: .queue(queue)) }
         var answer = "succeeded"
-        var expected = 10
+        var expectedCount = 10
         do {
             try await client.call(TxCommit())
         } catch ClientError.refused(let code, let text) {
             answer = "failed with \(code) \(text)"
-            expected = 0
+            expectedCount = 0
         }
         let counts = [
-            try await bench.count(free, at: bench.first) ?? 0, try await bench.count(full, at: bench.first) ?? 0,
+            try await bench.count(freeQueue, at: bench.first) ?? 0,
+            try await bench.count(fullQueue, at: bench.first) ?? 0,
         ]
-        let beyond = counts[1] > 5 ? " The commit went beyond the limit." : ""
+        let overflowNote = counts[1] > 5 ? " The commit went beyond the limit." : ""
         return atomic(
-            counts == [expected, expected], "The commit \(answer); the queues have \(counts.listed) messages.\(beyond)")
+            counts == [expectedCount, expectedCount],
+            "The commit \(answer); the queues have \(counts.listed) messages.\(overflowNote)")
     }
 
     /// Returns the outcome of an atomicity check. Only Warren promises that a transaction is atomic, so on other
@@ -129,29 +132,33 @@ struct TransactionsDrill {
         let queues = try await queues("crash")
         var timesComplete = 0
         var timesAbsent = 0
-        var total = 0
+        var totalCommits = 0
         for round in 1...Self.crashes {
-            let committed = try await commitUntilCrash(queues)
-            total += committed
+            let commitCount = try await commitUntilCrash(queues)
+            totalCommits += commitCount
             try await bench.restartAll()
-            let found = try await contents(of: queues)
-            let committedNumbers = 0..<committed * Self.size
-            let openNumbers = committed * Self.size..<(committed + 1) * Self.size
-            let lost = found.reduce(0) { $0 + committedNumbers.count - $1.count(where: committedNumbers.contains) }
-            guard lost == 0 else {
-                return Outcome(
-                    holds: false, "Crash \(round) lost \(lost.grouped) committed messages.", figures: ["lost": lost])
+            let numbersByQueue = try await contents(of: queues)
+            let committedNumbers = 0..<commitCount * Self.size
+            let openNumbers = commitCount * Self.size..<(commitCount + 1) * Self.size
+            let lostPerQueue = numbersByQueue.map {
+                committedNumbers.count - $0.count(where: committedNumbers.contains)
             }
-            let parts = found.map { $0.count(where: openNumbers.contains) }
-            if parts.allSatisfy({ $0 == 0 }) {
+            let lostCount = lostPerQueue.reduce(0, +)
+            guard lostCount == 0 else {
+                return Outcome(
+                    holds: false, "Crash \(round) lost \(lostCount.grouped) committed messages.",
+                    figures: ["lost": lostCount])
+            }
+            let openCounts = numbersByQueue.map { $0.count(where: openNumbers.contains) }
+            if openCounts.allSatisfy({ $0 == 0 }) {
                 timesAbsent += 1
-            } else if parts.allSatisfy({ $0 == Self.size }) {
+            } else if openCounts.allSatisfy({ $0 == Self.size }) {
                 timesComplete += 1
             } else {
                 return atomic(
                     false,
-                    "Crash \(round) left a part of the open transaction: \(parts.listed) of \(Self.size) messages. "
-                        + "The \(total.grouped) committed ones were complete.",
+                    "Crash \(round) left a part of the open transaction: \(openCounts.listed) of \(Self.size) messages. "
+                        + "The \(totalCommits.grouped) committed ones were complete.",
                     figures: ["crashes": round, "lost": 0, "partial": 1])
             }
             bench.reportProgress("\(round) of \(Self.crashes) crashes: all or nothing so far.")
@@ -160,7 +167,7 @@ struct TransactionsDrill {
             holds: true,
             "The open transaction was complete after \(timesComplete) of \(Self.crashes) crashes, "
                 + "and absent after \(timesAbsent). "
-                + "The \(total.grouped) committed ones were complete."
+                + "The \(totalCommits.grouped) committed ones were complete."
                 + (bench.product == "Warren" ? "" : " That may be luck: AMQP 0-9-1 promises it only for one queue."),
             figures: ["crashes": Self.crashes, "lost": 0, "partial": 0])
     }
@@ -193,31 +200,35 @@ struct TransactionsDrill {
             try await bench.count(queues[0], at: bench.last)
         }
         for queue in queues.dropFirst() { _ = try await bench.count(queue, at: bench.last, becoming: firstLength) }
-        var found: [Set<Int>] = []
-        for queue in queues { found.append(Set(try await bench.drain(queue, at: bench.last))) }
-        return found
+        var numbersByQueue: [Set<Int>] = []
+        for queue in queues { numbersByQueue.append(Set(try await bench.drain(queue, at: bench.last))) }
+        return numbersByQueue
     }
 
     private func rates() async throws -> Outcome {
-        let best = try await bench.asynchronousRate()
+        let asynchronousRate = try await bench.asynchronousRate()
         var table = DrillReport.Table(["size", "tx msg/s", "batch msg/s", "batch/tx", "async/tx"])
-        var figures = ["asynchronous_per_second": best.whole]
-        var first = ""
+        var figures = ["asynchronous_per_second": asynchronousRate.whole]
+        var singleMessageComparison = ""
         for size in [1, 10, 100, 1000] {
-            let committed = try await bench.rate { $0.transactionSize = size }
-            let confirmed = try await bench.rate(confirmingBatchesOf: size)
-            let batchRatio = "\((confirmed / committed).rough)×"
-            let asyncRatio = "\((best / committed).rough)×"
-            table.rows.append([size.grouped, committed.whole.grouped, confirmed.whole.grouped, batchRatio, asyncRatio])
-            table.bars.append(committed)
-            figures["tx_\(size)_per_second"] = committed.whole
-            figures["confirms_\(size)_per_second"] = confirmed.whole
+            let transactionRate = try await bench.rate { $0.transactionSize = size }
+            let batchRate = try await bench.rate(confirmingBatchesOf: size)
+            let batchRatio = "\((batchRate / transactionRate).rough)×"
+            let asyncRatio = "\((asynchronousRate / transactionRate).rough)×"
+            table.rows.append([
+                size.grouped, transactionRate.whole.grouped, batchRate.whole.grouped, batchRatio, asyncRatio,
+            ])
+            table.bars.append(transactionRate)
+            figures["tx_\(size)_per_second"] = transactionRate.whole
+            figures["confirms_\(size)_per_second"] = batchRate.whole
             if size == 1 {
-                first = "\(asyncRatio) slower than asynchronous confirms (\(best.whole.grouped)/s), and \(batchRatio)"
+                singleMessageComparison =
+                    "\(asyncRatio) slower than asynchronous confirms (\(asynchronousRate.whole.grouped)/s), and \(batchRatio)"
             }
         }
         return Outcome(
-            measured: "One message in each transaction is \(first) slower than waiting for each confirm.",
+            measured:
+                "One message in each transaction is \(singleMessageComparison) slower than waiting for each confirm.",
             figures: figures,
             table: table)
     }

@@ -34,8 +34,8 @@ package struct ConfirmProbe: ConfirmProbing {
         _ name: QueueID, origin: ContinuousClock.Instant, report: @escaping @Sendable (ProbeReading) -> Void
     ) async {
         let now = { @Sendable in origin.duration(to: .now) / .milliseconds(1) }
-        var last = ProbeReading(name, at: now())
-        report(last)
+        var lastReading = ProbeReading(name, at: now())
+        report(lastReading)
         var nodes: [Target] = []
         var queues: [String] = []
         do {
@@ -47,18 +47,19 @@ package struct ConfirmProbe: ConfirmProbing {
                 for (place, node) in nodes.enumerated() { group.addTask { await run.work(node.address, as: place) } }
                 // Report periodically until the task is cancelled.
                 repeat { report(run.reading()) } while (try? await Task.sleep(for: Self.reportInterval)) != nil
-                last = run.reading()
+                lastReading = run.reading()
             }
         } catch {
-            if !Task.isCancelled { last.failure = "\(error)" }
+            if !Task.isCancelled { lastReading.failure = "\(error)" }
         }
         // The deletion needs a new task, because this one is cancelled.
         let isDeleted = await Task { [nodes, queues] in await Self.delete(queues, through: nodes) }.value
         if !isDeleted {
-            last.failure = last.failure ?? "its queues could not be deleted; the broker does that after 5 minutes"
+            lastReading.failure =
+                lastReading.failure ?? "its queues could not be deleted; the broker does that after 5 minutes"
         }
-        last.hasEnded = true
-        report(last)
+        lastReading.hasEnded = true
+        report(lastReading)
     }
 
     /// Declares a queue through each node that answers, and appends its name to `queues`.
@@ -93,18 +94,20 @@ package struct ConfirmProbe: ConfirmProbing {
     /// Asks all nodes at once to delete the queues, because any one node may hang. Returns whether a node succeeded.
     private static func delete(_ queues: [String], through nodes: [Target]) async -> Bool {
         if queues.isEmpty { return true }
-        let (results, done) = AsyncStream.makeStream(of: Bool.self)
+        let (results, resultsContinuation) = AsyncStream.makeStream(of: Bool.self)
         for node in nodes {
             Task {
-                guard let connection = try? await ClientConnection.open(node.address) else { return done.yield(false) }
+                guard let connection = try? await ClientConnection.open(node.address) else {
+                    return resultsContinuation.yield(false)
+                }
                 let deletions = queues.map { QueueDelete(queue: $0) }
-                let limit = Task {
+                let timeout = Task {
                     if (try? await Task.sleep(for: deletionTimeout)) != nil { await connection.abort() }
                 }
-                defer { limit.cancel() }
+                defer { timeout.cancel() }
                 let isDeleted = (try? await connection.openChannel().call(all: deletions)) != nil
                 await connection.close()
-                return done.yield(isDeleted)
+                return resultsContinuation.yield(isDeleted)
             }
         }
         return await results.prefix(nodes.count).contains(true)
@@ -153,8 +156,8 @@ private final class ProbeRun: Sendable {
         } while (try? await Task.sleep(for: ProbeReading.interval)) != nil
     }
 
-    /// Runs a publisher and a consumer for every queue until one of them fails, and returns its error. Each has its own
-    /// channel, so that none waits for another.
+    /// Runs a publisher and a consumer for every queue until one of them fails, and returns its error. Each publisher
+    /// and consumer has its own channel, so that none waits for another.
     private func work(on connection: ClientConnection, as node: Int) async -> ClientError? {
         await withTaskGroup(of: ClientError?.self) { group in
             for queue in queues.indices {
@@ -202,6 +205,7 @@ private final class ProbeRun: Sendable {
             return error
         }
         let template = PublishTemplate(exchange: "", routingKey: queue, properties: BasicProperties(deliveryMode: 2))
+        // Publishes one message and schedules itself again.
         @Sendable func beat(_ channel: ClientChannel) {
             guard !tally.value.isOver else { return }
             channel.onBeat(of: ProbeReading.interval, beat)

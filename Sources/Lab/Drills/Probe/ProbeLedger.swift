@@ -20,16 +20,19 @@ struct ProbeLedger: Sendable {
 
     /// The outages of one route or one queue, detected from the gaps between its confirms.
     private struct Track {
-        var last: Double
-        var ended: [ProbeReading.Outage] = []
+        var lastConfirm: Double
+        var endedOutages: [ProbeReading.Outage] = []
 
         mutating func confirm(at now: Double) {
-            if now - last > maxPause { ended = ended.suffix(maxOutages - 1) + [.init(from: last, to: now)] }
-            last = now
+            if now - lastConfirm > maxPause {
+                endedOutages = endedOutages.suffix(maxOutages - 1) + [.init(from: lastConfirm, to: now)]
+            }
+            lastConfirm = now
         }
 
         func outages(at now: Double) -> [ProbeReading.Outage] {
-            ended + (now - last > maxPause ? [.init(from: last)] : [])
+            let isInOutage = now - lastConfirm > maxPause
+            return isInOutage ? endedOutages + [.init(from: lastConfirm)] : endedOutages
         }
     }
 
@@ -39,13 +42,13 @@ struct ProbeLedger: Sendable {
     private var published = 0
     /// The numbers of the undelivered messages, each with the time of its confirm, or nil if it is unconfirmed.
     private var undelivered: [Int: Double?] = [:]
-    private var lost: Set<Int> = []
+    private var lostNumbers: Set<Int> = []
 
     init(_ name: QueueID, nodes: [String], queues: [String], at now: Double) {
         totals = ProbeReading(name, at: now)
         totals.nodes = nodes.map { .init(name: $0) }
         totals.queues = queues.map { .init(name: $0) }
-        self.queues = queues.map { _ in Track(last: now) }
+        self.queues = queues.map { _ in Track(lastConfirm: now) }
         routes = [[Track]](repeating: self.queues, count: nodes.count)
     }
 
@@ -65,27 +68,29 @@ struct ProbeLedger: Sendable {
 
     mutating func deliver(_ number: Int) {
         guard (1...max(1, published)).contains(number) else { return }
-        // A message that is neither undelivered nor lost has been delivered before.
-        if undelivered.removeValue(forKey: number) == nil, lost.remove(number) == nil { totals.duplicated += 1 }
+        let isFirstDelivery = undelivered.removeValue(forKey: number) != nil || lostNumbers.remove(number) != nil
+        if !isFirstDelivery { totals.duplicated += 1 }
     }
 
     mutating func note(trouble: String?, of node: Int) { totals.nodes[node].trouble = trouble }
 
     mutating func reading(at now: Double) -> ProbeReading {
-        let lastOutageEnd = routes.joined().compactMap { $0.outages(at: now).last.map { $0.to ?? now } }.max()
-        var awaited = 0
+        let latestOutages = routes.joined().compactMap { $0.outages(at: now).last }
+        let lastOutageEnd = latestOutages.map { $0.to ?? now }.max()
+        var overdueCount = 0
         for case let (number, confirmedAt?) in undelivered where now - confirmedAt > Self.deliveryTime {
-            guard now - max(confirmedAt, lastOutageEnd ?? confirmedAt) >= Self.lossTime else {
-                awaited += 1
+            let waitingSince = max(confirmedAt, lastOutageEnd ?? confirmedAt)
+            guard now - waitingSince >= Self.lossTime else {
+                overdueCount += 1
                 continue
             }
             undelivered[number] = nil
-            lost.insert(number)
+            lostNumbers.insert(number)
         }
         var reading = totals
         reading.end = now
-        reading.lost = lost.count
-        reading.awaited = awaited
+        reading.lost = lostNumbers.count
+        reading.awaited = overdueCount
         for index in routes.indices {
             reading.nodes[index].outages = Self.joined(routes[index].flatMap { $0.outages(at: now) })
         }

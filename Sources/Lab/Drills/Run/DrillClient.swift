@@ -127,10 +127,10 @@ final class DrillClient: Sendable {
 
     /// The number of ready messages in a queue.
     func count(_ queue: String) async throws -> Int {
-        guard case .queueDeclareOK(let found) = try await call(QueueDeclare(queue: queue, passive: true)) else {
+        guard case .queueDeclareOK(let reply) = try await call(QueueDeclare(queue: queue, passive: true)) else {
             throw ClientError.protocolViolation("a reply other than queue.declare-ok")
         }
-        return Int(found.messageCount)
+        return Int(reply.messageCount)
     }
 
     /// Waits until `condition` returns true.
@@ -167,7 +167,8 @@ final class DrillClient: Sendable {
 
     /// Closes the connection gracefully.
     func close() async {
-        guard !seen.withLock({ exchange(&$0.isClosed, with: true) }) else { return }
+        let wasClosed = seen.withLock { exchange(&$0.isClosed, with: true) }
+        if wasClosed { return }
         await connection.close()
     }
 
@@ -225,14 +226,15 @@ final class DrillClient: Sendable {
         let now = ContinuousClock.now
         seen.withLock { seen in
             guard tag <= seen.tags.last else { return }
-            for each in stride(from: multiple ? seen.tags.oldestOpen : tag, through: tag, by: 1) {
-                guard let (number, at) = seen.open.removeValue(forKey: each) else { continue }
+            let firstTag = multiple ? seen.tags.oldestOpen : tag
+            for settledTag in stride(from: firstTag, through: tag, by: 1) {
+                guard let (number, publishedAt) = seen.open.removeValue(forKey: settledTag) else { continue }
                 // A nack takes precedence over a return, because LavinMQ 2.9 sends both for a mandatory message that a
                 // full queue refuses.
                 let wasReturned = seen.returned.remove(number) != nil
                 let kindOfAck: Answer.Kind = wasReturned ? .returned : .confirmed
                 let kind = isAck ? kindOfAck : .refused
-                seen.answers.append(Answer(number: number, kind: kind, at: now, waited: now - at))
+                seen.answers.append(Answer(number: number, kind: kind, at: now, waited: now - publishedAt))
             }
             if multiple { seen.tags.oldestOpen = max(seen.tags.oldestOpen, tag + 1) }
         }
@@ -260,13 +262,13 @@ final class DrillClient: Sendable {
     func acknowledge(through delivery: Delivery) { channel.onLoop { $0.acknowledge(delivery.tag, multiple: true) } }
 
     private func handle(_ delivery: ClientChannel.Delivery) {
-        let taken = Delivery(
+        let record = Delivery(
             number: Self.number(in: delivery.body), tag: delivery.tag, isRedelivered: delivery.isRedelivered)
-        let acks = seen.withLock { seen in
-            seen.deliveries.append(taken)
+        let acksAtOnce = seen.withLock { seen in
+            seen.deliveries.append(record)
             return seen.acksAtOnce
         }
-        if acks { channel.acknowledge(delivery.tag, multiple: false) }
+        if acksAtOnce { channel.acknowledge(delivery.tag, multiple: false) }
     }
 
     /// Returns the number with which a body begins, or -1 if the body is too short to be from a drill.

@@ -138,24 +138,28 @@ extension DrillRun {
     /// message loss, and their dead-letter exchanges would put the drill's messages into the user's queues.
     func shieldFromPolicies() async throws {
         guard !target.management.isEmpty else { return }
-        let all = try await manage { endpoint throws(EndpointError) in try await endpoint.allPolicies(vhost: vhost) }
-        state.withLock { $0.operatorPolicies = all?.filter(\.isOperator) ?? [] }
+        let policies = try await manage { endpoint throws(EndpointError) in
+            try await endpoint.allPolicies(vhost: vhost)
+        }
+        state.withLock { $0.operatorPolicies = policies?.filter(\.isOperator) ?? [] }
         try checkOperatorPolicies(for: prefix)
         // Only one policy applies to an object, so displace the existing ones with a policy that has no effect: a
         // length limit that is never reached.
-        if all?.contains(where: { !$0.isOperator }) == true {
+        if policies?.contains(where: { !$0.isOperator }) == true {
             try await setPolicy(["max-length": 2_000_000_000], for: prefix)
         }
     }
 
     /// Throws if an operator policy applies to the queue, because the drill's policies cannot override it.
     private func checkOperatorPolicies(for queue: String) throws {
-        let all = state.withLock { $0.operatorPolicies }
+        let operatorPolicies = state.withLock { $0.operatorPolicies }
         // A pattern that cannot be evaluated counts as a match.
-        guard let limiting = all.first(where: { (try? Pattern($0.pattern).matches(queue)) != false }) else {
+        guard let matchingPolicy = operatorPolicies.first(where: { (try? Pattern($0.pattern).matches(queue)) != false })
+        else {
             return
         }
-        throw DrillError.setup("the operator policy \(limiting.name) would limit its queues; use a vhost without one")
+        throw DrillError.setup(
+            "the operator policy \(matchingPolicy.name) would limit its queues; use a vhost without one")
     }
 
     func deleteDeclarations() async throws {
@@ -205,18 +209,20 @@ extension DrillRun {
         var numbers: [Int] = []
         try await wait(for: "the messages of a queue") {
             try await briefly(at: node) { client -> Bool? in
-                let mark = -Int.random(in: 1...Int.max)
+                // The drill's own messages have no negative numbers.
+                let marker = -Int.random(in: 1...Int.max)
                 try await client.selectConfirms()
-                client.publish([mark], to: .queue(queue))
+                client.publish([marker], to: .queue(queue))
                 // During an election a publish may get no answer. In that case, retry on a new channel.
                 let deadline = ContinuousClock.now + Self.confirmTimeout
                 try await client.wait(for: "a confirm") { !$0.answers.isEmpty || .now > deadline }
                 guard client.takeAnswers().confirmed == 1 else { return nil }
                 try await client.consume(queue, prefetch: 1000, acks: .atOnce)
                 while true {
-                    let taken = try await client.takeDeliveries(waitingFor: "the messages of a queue").map(\.number)
-                    numbers += taken.filter { $0 >= 0 }
-                    if taken.contains(mark) { return true }
+                    let deliveries = try await client.takeDeliveries(waitingFor: "the messages of a queue")
+                    let deliveredNumbers = deliveries.map(\.number)
+                    numbers += deliveredNumbers.filter { $0 >= 0 }
+                    if deliveredNumbers.contains(marker) { return true }
                 }
             }
         }
@@ -293,12 +299,12 @@ extension DrillRun {
     /// because a starting node may wait for its peers.
     func restartAll() async throws {
         guard let control = target.control else { return }
-        let down = state.withLock { $0.down }
-        guard !down.isEmpty else { return }
+        let downNodes = state.withLock { $0.down }
+        guard !downNodes.isEmpty else { return }
         // Use a new task, so that cancelling the drill does not interrupt the restarts.
         try await Task {
             try await withThrowingTaskGroup(of: Void.self) { group in
-                for node in down.reversed() {
+                for node in downNodes.reversed() {
                     group.addTask {
                         try await control.restart(node)
                         self.state.withLock { $0.down.removeAll { $0 == node } }

@@ -118,12 +118,12 @@ final class DrillRun: Sendable {
             outcome = Outcome(holds: false, "\(DrillError.late(what, limit))".sentence)
         }
         change { [outcome] report in
-            let last = report.checks.count - 1
-            report.checks[last].verdict = outcome.verdict
-            report.checks[last].saw = outcome.saw
-            if outcome.verdict == .skipped { report.checks[last].did = "" }
-            report.checks[last].figures = outcome.figures
-            report.checks[last].table = outcome.table
+            let index = report.checks.count - 1
+            report.checks[index].verdict = outcome.verdict
+            report.checks[index].saw = outcome.saw
+            if outcome.verdict == .skipped { report.checks[index].did = "" }
+            report.checks[index].figures = outcome.figures
+            report.checks[index].table = outcome.table
         }
         await closeClients()
     }
@@ -162,9 +162,9 @@ final class DrillRun: Sendable {
         for (place, uri) in target.nodes.enumerated() {
             let client = try await connect(to: DrillNode(place: place, name: "\(uri)", uri: uri))
             let node = DrillNode(place: place, name: try await name(of: client) ?? "\(uri)", uri: uri)
-            if let same = nodes.first(where: { $0.name == node.name }) {
+            if let duplicate = nodes.first(where: { $0.name == node.name }) {
                 throw DrillError.setup(
-                    "\(same.uri) and \(uri) lead to the same node; give each node's own address once")
+                    "\(duplicate.uri) and \(uri) lead to the same node; give each node's own address once")
             }
             state.withLock { state in
                 state.nodes.append(node)

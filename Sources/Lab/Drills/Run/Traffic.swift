@@ -40,6 +40,7 @@ final class Traffic: Sendable {
         }
 
         mutating func process(_ number: Int) {
+            // Only the first two deliveries of a message change the counts.
             guard messages.indices.contains(number), messages[number].deliveries < 2 else { return }
             messages[number].deliveries += 1
             if messages[number].deliveries == 1 { delivered += 1 } else { duplicated += 1 }
@@ -85,14 +86,16 @@ final class Traffic: Sendable {
             }
             if !consumers.isEmpty { try await waitWhileDelivering() }
         }
-        let rest = try await bench.drain(queue, at: bench.running[0])
-        state.withLock { ledger in for number in rest { ledger.process(number) } }
+        let remainingNumbers = try await bench.drain(queue, at: bench.running[0])
+        state.withLock { ledger in for number in remainingNumbers { ledger.process(number) } }
     }
 
     /// Waits for `count` more confirms.
     func waitForConfirms(_ count: Int) async throws {
-        let wanted = state.withLock { $0.confirmed } + count
-        try await bench.wait(for: "\(count) more confirms") { state.withLock { $0.confirmed } >= wanted ? true : nil }
+        let targetCount = state.withLock { $0.confirmed } + count
+        try await bench.wait(for: "\(count) more confirms") {
+            state.withLock { $0.confirmed } >= targetCount ? true : nil
+        }
     }
 
     /// Resets the longest pause, so that it measures only the outage that follows.
@@ -149,7 +152,8 @@ final class Traffic: Sendable {
                 let numbers = state.withLock { ledger in
                     ledger.resent += ledger.unconfirmed.count
                     let wantsNew = ledger.isPublishing && inFlight.count < Self.maxUnconfirmed
-                    return exchange(&ledger.unconfirmed, with: []) + ledger.newNumbers(wantsNew ? Self.batchSize : 0)
+                    let numbersToResend = exchange(&ledger.unconfirmed, with: [])
+                    return numbersToResend + ledger.newNumbers(wantsNew ? Self.batchSize : 0)
                 }
                 if inFlight.isEmpty { answeredAt = .now }
                 inFlight.formUnion(numbers)
@@ -179,8 +183,8 @@ final class Traffic: Sendable {
                 let deliveries = try await client.takeDeliveries(waitingFor: "a delivery")
                 // Simulate a crash during the work: process half of the deliveries and acknowledge none.
                 let isDying = mustCrash(.consumer)
-                let done = isDying ? deliveries.prefix(deliveries.count / 2) : deliveries[...]
-                state.withLock { ledger in for delivery in done { ledger.process(delivery.number) } }
+                let processedDeliveries = isDying ? deliveries.prefix(deliveries.count / 2) : deliveries[...]
+                state.withLock { ledger in for delivery in processedDeliveries { ledger.process(delivery.number) } }
                 if isDying { return await client.crash() }
                 if let last = deliveries.last { client.acknowledge(through: last) }
             }

@@ -3,7 +3,8 @@
 /// A confirmed message counts as lost if it is not delivered in time. If a later message from the same publisher was
 /// delivered, the time limit is ``patience``. If later messages were only confirmed, the limit is ``drainPatience``,
 /// measured from the last delivery. Only time with a consumer attached counts. A message that arrives after it was
-/// counted as lost is removed from that count. It is not an error whether or not an unconfirmed message arrives.
+/// counted as lost is removed from that count. An unconfirmed message may or may not arrive, and neither case is an
+/// error.
 ///
 /// ```swift
 /// var audit = DeliveryAudit(publishers: 1)
@@ -121,6 +122,7 @@ struct DeliveryAudit: Sendable {
 
     /// The total time with a consumer attached up to `now`, in milliseconds.
     private func attachedTime(by now: UInt64) -> UInt64 {
-        consumerCount > 0 ? earlierAttachedTime + now - min(now, attachedSince) : earlierAttachedTime
+        guard consumerCount > 0 else { return earlierAttachedTime }
+        return earlierAttachedTime + now - min(now, attachedSince)
     }
 }

@@ -10,8 +10,8 @@ final class DeliveryAudits: Sendable {
         var audits: [String: DeliveryAudit] = [:]
         for flow in flows where flow.isAudited { audits[flow.queue] = DeliveryAudit(publishers: flow.publishers.count) }
         self.audits = Mutex(audits)
-        let first = UInt32.random(in: .min ... .max)
-        marks = Dictionary(uniqueKeysWithValues: flows.enumerated().map { ($1.queue, first &+ UInt32($0)) })
+        let firstMark = UInt32.random(in: .min ... .max)
+        marks = Dictionary(uniqueKeysWithValues: flows.enumerated().map { ($1.queue, firstMark &+ UInt32($0)) })
     }
 
     /// Returns the tag that this run of the demo puts into each message for `queue`. The tag lets consumers ignore
@@ -67,13 +67,14 @@ struct DemoClock {
     /// The most that one call advances the clock, in milliseconds. A running demo reads the clock far more often, so a
     /// longer gap means that the process was suspended.
     private static let maxStep: UInt64 = 1_000
-    private var last: UInt64 = 0
-    private var passed: UInt64 = 0
+    private var lastReading: UInt64 = 0
+    private var runningTime: UInt64 = 0
 
     /// Advances this clock to the monotonic time `now`, and returns the total running time. Both are in milliseconds.
     mutating func advance(to now: UInt64) -> UInt64 {
-        passed += min(now - min(now, last), Self.maxStep)
-        last = max(now, last)
-        return passed
+        let elapsed = now - min(now, lastReading)
+        runningTime += min(elapsed, Self.maxStep)
+        lastReading = max(now, lastReading)
+        return runningTime
     }
 }

@@ -22,9 +22,9 @@ struct DeliveryLedger: Sendable {
     private(set) var counts = DeliveryAudit.Counts()
     private var entries = CircularBuffer<Entry>()
     /// The message number of the first element of `entries`.
-    private var first: UInt64 = 1
+    private var firstNumber: UInt64 = 1
     /// The broker has answered all publishes before this number.
-    private var firstOpen: UInt64 = 1
+    private var firstUnanswered: UInt64 = 1
     private var latestDelivered: UInt64 = 0
     private var latestConfirmed: UInt64 = 0
     /// Total time with a consumer attached when the last message was delivered, milliseconds.
@@ -36,34 +36,34 @@ struct DeliveryLedger: Sendable {
     /// whether it was delivered later, and whether it counts as lost.
     private var strays = CircularBuffer<(number: UInt64, isDelivered: Bool, isLost: Bool)>()
     /// Messages up to this number are no longer tracked, so their deliveries cannot be checked for duplicates.
-    private var forgotten: UInt64 = 0
+    private var lastForgottenNumber: UInt64 = 0
     /// Messages before this number are no longer expected to arrive, because the queue was purged or deleted.
-    private var excused: UInt64 = 0
+    private var firstExpectedNumber: UInt64 = 0
 
-    private var next: UInt64 { first + UInt64(entries.count) }
+    private var nextNumber: UInt64 { firstNumber + UInt64(entries.count) }
 
     /// The number of confirmed messages that are neither delivered nor counted as lost yet.
     private(set) var awaited = 0
 
     mutating func publish() -> UInt64 {
-        if entries.count == maxEntries { forget() }
+        if entries.count == maxEntries { forgetOldest() }
         entries.append(Entry())
-        return next - 1
+        return nextNumber - 1
     }
 
     /// Stops checking the oldest message.
-    private mutating func forget() {
+    private mutating func forgetOldest() {
         let oldest = entries.removeFirst()
         if oldest.outcome == .confirmed, !oldest.isDelivered { awaited -= 1 }
-        forgotten = first
-        first += 1
-        firstOpen = max(firstOpen, first)
+        lastForgottenNumber = firstNumber
+        firstNumber += 1
+        firstUnanswered = max(firstUnanswered, firstNumber)
         strays.removeAll()
     }
 
     mutating func settle(_ number: UInt64, _ outcome: PublishOutcome, at attachedTime: UInt64) {
-        guard number >= first, number < next else { return }
-        let index = Int(number - first)
+        guard number >= firstNumber, number < nextNumber else { return }
+        let index = Int(number - firstNumber)
         guard entries[offset: index].outcome == .none else { return }
         entries[offset: index].outcome = outcome
         entries[offset: index].since = attachedTime
@@ -72,38 +72,43 @@ struct DeliveryLedger: Sendable {
             counts.confirmed += 1
             latestConfirmed = max(latestConfirmed, number)
             if entries[offset: index].isDelivered { break }
-            if number < excused { entries[offset: index].outcome = .unknown } else { awaited += 1 }
+            if number < firstExpectedNumber { entries[offset: index].outcome = .unknown } else { awaited += 1 }
         case .refused: counts.refused += 1
         case .unknown: counts.unknown += 1
         case .none: break
         }
-        if index == 0 { advance() }
+        if index == 0 { retireFinishedEntries() }
     }
 
     mutating func settle(through number: UInt64, _ outcome: PublishOutcome, at attachedTime: UInt64) {
-        while firstOpen < next, firstOpen <= number {
-            let open = firstOpen
-            firstOpen += 1
-            settle(open, outcome, at: attachedTime)
+        while firstUnanswered < nextNumber, firstUnanswered <= number {
+            let unansweredNumber = firstUnanswered
+            firstUnanswered += 1
+            settle(unansweredNumber, outcome, at: attachedTime)
         }
     }
 
     mutating func receive(_ number: UInt64, isRedelivered: Bool, at attachedTime: UInt64) {
-        guard number < next, number > 0 else { return }
+        guard number < nextNumber, number > 0 else { return }
         lastDeliveryTime = max(lastDeliveryTime, attachedTime)
-        let firstBefore = first
+        let firstBefore = firstNumber
         // Afterwards, restart the gap timer if the first entry has changed or the timer is not running.
-        defer { if first != firstBefore || gapSince == nil { gapSince = latestDelivered > first ? attachedTime : nil } }
-        guard number >= first else { return receiveLate(number, isRedelivered: isRedelivered) }
+        defer {
+            if firstNumber != firstBefore || gapSince == nil {
+                let isFirstOvertaken = latestDelivered > firstNumber
+                gapSince = isFirstOvertaken ? attachedTime : nil
+            }
+        }
+        guard number >= firstNumber else { return receiveLate(number, isRedelivered: isRedelivered) }
         latestDelivered = max(latestDelivered, number)
-        let index = Int(number - first)
+        let index = Int(number - firstNumber)
         if entries[offset: index].isDelivered {
             if !isRedelivered { counts.duplicated += 1 }
             return
         }
         entries[offset: index].isDelivered = true
         if entries[offset: index].outcome == .confirmed { awaited -= 1 }
-        if index == 0 { advance() }
+        if index == 0 { retireFinishedEntries() }
     }
 
     private mutating func receiveLate(_ number: UInt64, isRedelivered: Bool) {
@@ -114,57 +119,60 @@ struct DeliveryLedger: Sendable {
             let middle = (low + high) / 2
             if strays[offset: middle].number < number { low = middle + 1 } else { high = middle }
         }
-        if low < strays.count, strays[offset: low].number == number, !strays[offset: low].isDelivered {
+        let isStray = low < strays.count && strays[offset: low].number == number
+        if isStray, !strays[offset: low].isDelivered {
             if strays[offset: low].isLost { counts.lost -= 1 }
             strays[offset: low] = (number, isDelivered: true, isLost: false)
             while strays.first?.isDelivered == true { strays.removeFirst() }
-        } else if number > forgotten, !isRedelivered {
+        } else if number > lastForgottenNumber, !isRedelivered {
             counts.duplicated += 1
         }
     }
 
     /// Removes the leading entries that need no more tracking: those that are settled and await no delivery.
-    private mutating func advance() {
-        while let entry = entries.first, entry.outcome != .none, entry.isDelivered || entry.outcome != .confirmed {
+    private mutating func retireFinishedEntries() {
+        while let entry = entries.first, entry.outcome != .none {
+            let awaitsDelivery = entry.outcome == .confirmed && !entry.isDelivered
+            if awaitsDelivery { return }
             retireFirst(isLost: false)
         }
     }
 
     private mutating func retireFirst(isLost: Bool) {
         if !entries.removeFirst().isDelivered {
-            strays.append((number: first, isDelivered: false, isLost: isLost))
-            if strays.count > maxStrays { forgotten = max(forgotten, strays.removeFirst().number) }
+            strays.append((number: firstNumber, isDelivered: false, isLost: isLost))
+            if strays.count > maxStrays { lastForgottenNumber = max(lastForgottenNumber, strays.removeFirst().number) }
         }
-        first += 1
-        firstOpen = max(firstOpen, first)
+        firstNumber += 1
+        firstUnanswered = max(firstUnanswered, firstNumber)
     }
 
     /// Counts overdue confirmed messages as lost: after `afterGap` if a later message was delivered, otherwise after
     /// `afterSilence`.
     mutating func countLosses(at attachedTime: UInt64, afterGap: UInt64, afterSilence: UInt64) {
         while let entry = entries.first, entry.outcome == .confirmed, !entry.isDelivered {
-            // A message that has not been overtaken is only late as long as deliveries continue, however long the queue
-            // is.
+            // The wait starts at the message's confirm at the earliest.
             func waited(_ since: UInt64) -> UInt64 { attachedTime - min(attachedTime, max(since, entry.since)) }
-            let isOverdueAfterGap = waited(gapSince ?? 0) >= afterGap && latestDelivered > first
+            let isOverdueAfterGap = waited(gapSince ?? 0) >= afterGap && latestDelivered > firstNumber
+            // A message that has not been overtaken is not lost while deliveries continue, however long the queue is.
             // Silence counts only if a later message was confirmed, or if the audit is ending (a limit of 0).
-            let silenceCounts = latestConfirmed > first || afterSilence == 0
+            let silenceCounts = latestConfirmed > firstNumber || afterSilence == 0
             let isOverdueAfterSilence = waited(lastDeliveryTime) >= afterSilence && silenceCounts
             guard isOverdueAfterGap || isOverdueAfterSilence else { return }
             counts.lost += 1
             awaited -= 1
             retireFirst(isLost: true)
-            advance()
+            retireFinishedEntries()
         }
     }
 
     /// Stops expecting the undelivered messages, including those that are not confirmed yet.
     mutating func excuse() {
-        excused = next
+        firstExpectedNumber = nextNumber
         for index in 0..<entries.count where entries[offset: index].outcome == .confirmed {
             if !entries[offset: index].isDelivered { awaited -= 1 }
             entries[offset: index].outcome = .unknown
         }
-        advance()
+        retireFinishedEntries()
     }
 }

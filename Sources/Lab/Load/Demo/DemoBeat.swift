@@ -30,6 +30,9 @@ final class DemoBeat: Sendable {
     }
 
     func set(isWatched: Bool) {
-        state.withLock { $0 = (isWatched, $0.isWatched ? .now + Self.quickLinger : $0.quickUntil) }
+        state.withLock { state in
+            if state.isWatched { state.quickUntil = .now + Self.quickLinger }
+            state.isWatched = isWatched
+        }
     }
 }

@@ -88,11 +88,11 @@ struct DemoConsumer: Sendable {
         private let repairs: DemoRepairs
         private let beat: DemoBeat
         private let mark: UInt32
-        private var held: [UInt64] = []
+        private var heldTags: [UInt64] = []
         /// The number of deliveries that were already held at the last tick. The next tick acknowledges them.
         private var dueCount = 0
         private var pace: DemoPace?
-        private var isOver = false
+        private var isStopped = false
 
         init(_ owner: DemoConsumer, on eventLoop: any EventLoop) {
             self.eventLoop = eventLoop
@@ -111,7 +111,7 @@ struct DemoConsumer: Sendable {
                 if let flaw = self.receive(delivery) {
                     channel.reject(delivery.tag, requeue: flaw == .outOfStock)
                 } else {
-                    self.held.append(delivery.tag)
+                    self.heldTags.append(delivery.tag)
                 }
             }
         }
@@ -130,20 +130,22 @@ struct DemoConsumer: Sendable {
             return DemoFlaw(order: message.number)
         }
 
-        func stopAcknowledging() { isOver = true }
+        func stopAcknowledging() { isStopped = true }
 
         func tick(_ channel: ClientChannel) {
-            guard !isOver else { return }
+            guard !isStopped else { return }
             switch repairs.trouble(of: flow) {
-            case .slow?: dueCount = min(pace?.due(at: DeliveryAudits.now, slowdown: beat.slowdown) ?? 0, held.count)
+            case .slow?:
+                let allowedCount = pace?.due(at: DeliveryAudits.now, slowdown: beat.slowdown) ?? 0
+                dueCount = min(allowedCount, heldTags.count)
             case .stuck?: dueCount = 0
             case nil: break
             }
             if dueCount > 0 {
-                channel.acknowledge(held[dueCount - 1], multiple: true)
-                held.removeFirst(dueCount)
+                channel.acknowledge(heldTags[dueCount - 1], multiple: true)
+                heldTags.removeFirst(dueCount)
             }
-            dueCount = held.count
+            dueCount = heldTags.count
             let unacked = NIOLoopBound(self, eventLoop: eventLoop)
             channel.onBeat(of: DemoBeat.calm) { unacked.value.tick($0) }
         }

@@ -30,7 +30,7 @@ struct DemoLine: Sendable {
     func keep(_ use: Work) async {
         await run { channel, eventLoop, ending in
             try await use(channel, eventLoop, ending)
-            return false
+            return false  // Another channel is always needed.
         }
     }
 
@@ -38,7 +38,7 @@ struct DemoLine: Sendable {
     func once(_ use: @Sendable (ClientChannel) async throws -> Void) async {
         await run { channel, _, _ in
             try await use(channel)
-            return true
+            return true  // No further channel is needed.
         }
     }
 
@@ -71,7 +71,8 @@ struct DemoLine: Sendable {
         while !Task.isCancelled, let channel = try? await connection.openChannel() {
             let begin = ContinuousClock.now
             do {
-                if try await use(channel, connection.eventLoop, Ending(of: channel)) { return .done }
+                let isDone = try await use(channel, connection.eventLoop, Ending(of: channel))
+                if isDone { return .done }
             } catch {
                 // The error may affect only this channel, for example if its queue is gone, so open another channel. If
                 // the whole connection has ended, opening the channel fails and ends the loop.

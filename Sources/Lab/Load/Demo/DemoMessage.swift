@@ -20,9 +20,9 @@ struct DemoMessage: Hashable {
         Self.write(number, to: &body, Self.digitRanges.number, base: 10)
     }
 
-    private static func write(_ value: UInt64, to body: inout [UInt8], _ digitRanges: Range<Int>, base: UInt64) {
+    private static func write(_ value: UInt64, to body: inout [UInt8], _ digitRange: Range<Int>, base: UInt64) {
         var rest = value
-        for place in digitRanges.reversed() {
+        for place in digitRange.reversed() {
             let digit = UInt8(rest % base)
             body[place] = digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
             rest /= base
@@ -42,9 +42,9 @@ extension DemoMessage {
         self.init(mark: UInt32(truncatingIfNeeded: mark), publisher: Int(publisher), number: number)
     }
 
-    private static func read(_ body: UnsafeRawBufferPointer, _ digitRanges: Range<Int>, base: UInt64) -> UInt64? {
+    private static func read(_ body: UnsafeRawBufferPointer, _ digitRange: Range<Int>, base: UInt64) -> UInt64? {
         var value: UInt64 = 0
-        for place in digitRanges {
+        for place in digitRange {
             let digit: UInt8
             switch body[place] {
             case UInt8(ascii: "0")...UInt8(ascii: "9"): digit = body[place] - UInt8(ascii: "0")

@@ -58,14 +58,16 @@ struct DemoPublisher: Sendable {
         private var bodies: [[UInt8]]
         private let flawedBodies: [DemoFlaw: [[UInt8]]]
         private var pace: DemoPace
-        /// The offset from this channel's delivery tags to message numbers: message number = `base` + delivery tag.
-        private var base: UInt64?
-        private var published: UInt64 = 0
-        private var settled: UInt64 = 0
-        /// The delivery tags above `settled` that were confirmed or nacked out of order.
-        private var settledBeyond: Set<UInt64> = []
+        /// The offset from this channel's delivery tags to message numbers: message number = `numberOffset` + delivery
+        /// tag.
+        private var numberOffset: UInt64?
+        private var lastPublishedTag: UInt64 = 0
+        /// All publishes up to this delivery tag are settled.
+        private var lastSettledTag: UInt64 = 0
+        /// The delivery tags above `lastSettledTag` that were confirmed or nacked out of order.
+        private var settledOutOfOrder: Set<UInt64> = []
         /// The publish whose confirm is being timed. One at a time is enough to notice a slow broker.
-        private var timed: (tag: UInt64, sentAt: ContinuousClock.Instant)?
+        private var timedPublish: (tag: UInt64, sentAt: ContinuousClock.Instant)?
         private var isCommitting = false
         private var isOver = false
 
@@ -110,25 +112,25 @@ struct DemoPublisher: Sendable {
         /// because each commit waits for the disk.
         private var interval: Duration { flow.safety == .transactions ? DemoBeat.calm * beat.slowdown : beat.interval }
 
-        private func publish(_ due: Int, _ channel: ClientChannel) {
-            let unconfirmed = published - settled - UInt64(settledBeyond.count)
+        private func publish(_ dueCount: Int, _ channel: ClientChannel) {
+            let unconfirmed = lastPublishedTag - lastSettledTag - UInt64(settledOutOfOrder.count)
             let freeSlots = DemoPublisher.window - min(unconfirmed, DemoPublisher.window)
-            var last: UInt64?
-            for _ in 0..<min(due, Int(freeSlots)) where channel.isWritable {
-                published += 1
-                let number = ledger.write(flow.queue) { $0.published(by: publisher) } ?? published
-                if base == nil { base = number - 1 }
+            var lastNumber: UInt64?
+            for _ in 0..<min(dueCount, Int(freeSlots)) where channel.isWritable {
+                lastPublishedTag += 1
+                let number = ledger.write(flow.queue) { $0.published(by: publisher) } ?? lastPublishedTag
+                if numberOffset == nil { numberOffset = number - 1 }
                 send(number, on: channel)
-                if flow.safety == .confirms, timed == nil { timed = (published, .now) }
-                last = number
+                if flow.safety == .confirms, timedPublish == nil { timedPublish = (lastPublishedTag, .now) }
+                lastNumber = number
             }
-            guard flow.safety == .transactions, let last else { return }
+            guard flow.safety == .transactions, let lastNumber else { return }
             isCommitting = true
             channel.ask(TxCommit()) { [self] reply in
                 isCommitting = false
                 guard case .success = reply else { return }
-                settled = published
-                settle(through: last, isConfirmed: true)
+                lastSettledTag = lastPublishedTag
+                settle(through: lastNumber, isConfirmed: true)
             }
         }
 
@@ -152,20 +154,20 @@ struct DemoPublisher: Sendable {
         }
 
         private func confirmed(_ tag: UInt64, isMultiple: Bool, isAck: Bool) {
-            guard let base else { return }
-            if let timed, tag >= timed.tag {
-                beat.record(.confirm, .now - timed.sentAt)
-                self.timed = nil
+            guard let numberOffset else { return }
+            if let timedPublish, tag >= timedPublish.tag {
+                beat.record(.confirm, .now - timedPublish.sentAt)
+                self.timedPublish = nil
             }
             if isMultiple {
-                settled = max(settled, tag)
-                settledBeyond = settledBeyond.filter { $0 > settled }
-                settle(through: base + tag, isConfirmed: isAck)
+                lastSettledTag = max(lastSettledTag, tag)
+                settledOutOfOrder = settledOutOfOrder.filter { $0 > lastSettledTag }
+                settle(through: numberOffset + tag, isConfirmed: isAck)
             } else {
-                settledBeyond.insert(tag)
-                while settledBeyond.remove(settled + 1) != nil { settled += 1 }
+                settledOutOfOrder.insert(tag)
+                while settledOutOfOrder.remove(lastSettledTag + 1) != nil { lastSettledTag += 1 }
                 _ = ledger.write(flow.queue) {
-                    $0.settled(base + tag, by: publisher, isConfirmed: isAck, at: DeliveryAudits.now)
+                    $0.settled(numberOffset + tag, by: publisher, isConfirmed: isAck, at: DeliveryAudits.now)
                 }
             }
         }
@@ -185,9 +187,9 @@ struct DemoPublisher: Sendable {
 struct DemoPace {
     private let perSecond: Double
     private let rhythm: DemoRhythm
-    private var owed = 0.0
+    private var owedMessages = 0.0
     private var seconds = 0.0
-    private var last: UInt64?
+    private var lastCallTime: UInt64?
 
     /// The most time that a delayed publisher catches up on, in milliseconds.
     private static let maxCatchUp = 3 * (DemoBeat.calm / .milliseconds(1))
@@ -202,14 +204,14 @@ struct DemoPace {
     /// Returns how many messages have become due since the last call. `now` is in milliseconds, and the rate is divided
     /// by `slowdown`.
     mutating func due(at now: UInt64, slowdown: Int) -> Int {
-        defer { last = now }
-        guard let last else { return 0 }
-        let elapsed = Double(now - min(now, last)) / Double(slowdown)
+        defer { lastCallTime = now }
+        guard let lastCallTime else { return 0 }
+        let elapsed = Double(now - min(now, lastCallTime)) / Double(slowdown)
         let step = min(elapsed, Self.maxCatchUp) / 1000
         seconds += step
-        owed += perSecond * rhythm.factor(at: seconds) * step * Double.random(in: Self.jitter)
-        let count = owed.rounded(.down)
-        owed -= count
+        owedMessages += perSecond * rhythm.factor(at: seconds) * step * Double.random(in: Self.jitter)
+        let count = owedMessages.rounded(.down)
+        owedMessages -= count
         return Int(count)
     }
 }

@@ -6,8 +6,8 @@ final class DemoRepairs: Sendable {
     /// The time after which a flow's recurring fault, ``DemoFlow/episode``, appears again.
     private static let episodeCycleMinutes = 10
 
-    private let began = ContinuousClock.now
-    private let queues = Mutex<Set<String>>([])
+    private let startTime = ContinuousClock.now
+    private let repairedQueues = Mutex<Set<String>>([])
 
     private let conversion = Mutex<(queue: String, began: ContinuousClock.Instant)?>(nil)
 
@@ -18,12 +18,12 @@ final class DemoRepairs: Sendable {
         conversion.withLock { $0.map { $0.queue == flow.queue && .now - $0.began >= time } ?? false }
     }
 
-    func repair(_ flow: DemoFlow) { _ = queues.withLock { $0.insert(flow.queue) } }
+    func repair(_ flow: DemoFlow) { _ = repairedQueues.withLock { $0.insert(flow.queue) } }
 
     /// Returns the fault that a flow's consumer has at `now`, or nil if it works normally.
     func trouble(of flow: DemoFlow, at now: ContinuousClock.Instant = .now) -> DemoFlow.Trouble? {
-        let minuteInCycle = Int((now - began) / .seconds(60)) % Self.episodeCycleMinutes
+        let minuteInCycle = Int((now - startTime) / .seconds(60)) % Self.episodeCycleMinutes
         if let (minute, trouble) = flow.episode, minuteInCycle == minute { return trouble }
-        return queues.withLock { $0.contains(flow.queue) } ? nil : flow.trouble
+        return repairedQueues.withLock { $0.contains(flow.queue) } ? nil : flow.trouble
     }
 }

@@ -16,11 +16,11 @@ struct DemoTopology: Sendable {
         var conflicts: [String] = []
         for flow in DemoFlow.all {
             // A quorum queue is no conflict, because the user may have converted the queue in an earlier run.
-            var converted = flow
-            converted.kind = .quorum
-            if let text = await conflict(declaring: flow), await conflict(declaring: converted) != nil {
-                conflicts.append(text)
-            }
+            var quorumFlow = flow
+            quorumFlow.kind = .quorum
+            guard let errorText = await conflict(declaring: flow) else { continue }
+            let isQuorumQueue = await conflict(declaring: quorumFlow) == nil
+            if !isQuorumQueue { conflicts.append(errorText) }
         }
         return conflicts
     }

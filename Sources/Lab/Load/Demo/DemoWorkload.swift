@@ -144,7 +144,7 @@ package struct DemoWorkload: Sendable {
                     }
                 }
             }
-            tasks.addTask { await line(DemoFlow.unheard.service, group).keep(publishUnheard) }
+            tasks.addTask { await line(DemoFlow.unheard.service, group).keep(publishUnroutable) }
             tasks.addTask { await beat.adapt() }
         }
     }
@@ -175,7 +175,7 @@ package struct DemoWorkload: Sendable {
 
     /// Publishes to an exchange without bindings, without confirms.
     @Sendable
-    private func publishUnheard(_ channel: ClientChannel, _: any EventLoop, _ ending: DemoLine.Ending) async throws {
+    private func publishUnroutable(_ channel: ClientChannel, _: any EventLoop, _ ending: DemoLine.Ending) async throws {
         let template = PublishTemplate(
             exchange: DemoFlow.unheard.exchange, routingKey: "",
             properties: DemoDocument.properties(of: DemoFlow.unheard.service))

@@ -73,7 +73,7 @@ private final class ConsumerSession {
     /// The time of the current socket read in nanoseconds, or 0 between reads.
     private var readTime: UInt64 = 0
     /// The number of deliveries in the current socket read, which are not yet added to `totals.consumed`.
-    private var uncounted: UInt64 = 0
+    private var uncountedDeliveries: UInt64 = 0
     private(set) var latency = LatencyRecorder()
 
     init(plan: LoadPlan, channel: ClientChannel, eventLoop: any EventLoop, totals: ConsumerTotals) {
@@ -105,10 +105,10 @@ private final class ConsumerSession {
         // Read the clock once for all deliveries of one socket read.
         if readTime == 0 { readTime = DispatchTime.now().uptimeNanoseconds }
         if delivery.body.count >= LoadPlan.timestampBytes {
-            let sent = delivery.body.loadUnaligned(as: UInt64.self)
-            latency.record(nanoseconds: readTime > sent ? readTime - sent : 0)
+            let publishTime = delivery.body.loadUnaligned(as: UInt64.self)
+            latency.record(nanoseconds: readTime > publishTime ? readTime - publishTime : 0)
         }
-        uncounted += 1
+        uncountedDeliveries += 1
         guard plan.ackBatch > 0 else { return }
         received += 1
         if received - acknowledged >= UInt64(plan.ackBatch) { acknowledge() }
@@ -129,8 +129,8 @@ private final class ConsumerSession {
     /// limit. If not, another attempt is scheduled.
     private func mayAcknowledge() -> Bool {
         let time = DispatchTime.now().uptimeNanoseconds
-        guard let due = limiter?.due(at: time) else { return true }
-        if due > 0 {
+        guard let dueCount = limiter?.due(at: time) else { return true }
+        if dueCount > 0 {
             limiter?.advance(plan.ackBatch)
             return true
         }
@@ -146,10 +146,10 @@ private final class ConsumerSession {
     }
 
     private func batchEnded() {
-        guard uncounted > 0 else { return }
-        totals.consumed.add(uncounted, ordering: .relaxed)
+        guard uncountedDeliveries > 0 else { return }
+        totals.consumed.add(uncountedDeliveries, ordering: .relaxed)
         totals.lastEvent.store(readTime, ordering: .relaxed)
-        uncounted = 0
+        uncountedDeliveries = 0
         readTime = 0
     }
 }

@@ -92,10 +92,11 @@ package struct LoadGenerator: Sendable {
             let channel = try await connection.openChannel()
             if plan.confirmWindow > 0 { try await channel.call(ConfirmSelect()) }
             if plan.transactionSize > 0 { try await channel.call(TxSelect()) }
-            let first = queues.firstIndex(ofPublisher: number, of: plan.publishers)
+            let firstQueueIndex = queues.firstIndex(ofPublisher: number, of: plan.publishers)
             round.publishers.append(
                 LoadPublisher(
-                    plan: plan, templates: templates, first: first, channel: channel, on: connection.eventLoop))
+                    plan: plan, templates: templates, first: firstQueueIndex, channel: channel, on: connection.eventLoop
+                ))
         }
         return round
     }

@@ -90,7 +90,7 @@ private final class PublisherSession {
     private var isScheduled = false
     private var confirmedUpTo: UInt64 = 0
     /// The delivery tags above `confirmedUpTo` that were confirmed out of order.
-    private var confirmedBeyond: Set<UInt64> = []
+    private var confirmedOutOfOrder: Set<UInt64> = []
     /// When each unconfirmed message was published, in nanoseconds. This is a ring buffer with one slot for each
     /// message in the confirm window.
     private var publishTimes: [UInt64]
@@ -153,11 +153,11 @@ private final class PublisherSession {
         guard failure == nil, channel.isWritable, !isCommitting else { return 0 }
         // After the stop, an open transaction is still finished, without a rate limit.
         if isStopped { return openPublishes == 0 ? 0 : min(burst, plan.transactionSize - openPublishes) }
-        var allowed = burst
-        if plan.confirmWindow > 0 { allowed = min(allowed, roomInWindow) }
-        if plan.transactionSize > 0 { allowed = min(allowed, plan.transactionSize - openPublishes) }
-        if allowed > 0, let due = limiter?.due(at: now) { allowed = min(allowed, due) }
-        return allowed
+        var allowedCount = burst
+        if plan.confirmWindow > 0 { allowedCount = min(allowedCount, roomInWindow) }
+        if plan.transactionSize > 0 { allowedCount = min(allowedCount, plan.transactionSize - openPublishes) }
+        if allowedCount > 0, let due = limiter?.due(at: now) { allowedCount = min(allowedCount, due) }
+        return allowedCount
     }
 
     private func publishSome() {
@@ -193,7 +193,8 @@ private final class PublisherSession {
         if isStopped, openPublishes == 0 { return }
         if plan.confirmWindow > 0, roomInWindow == 0 { return }
         isScheduled = true
-        let wait = isStopped ? 0 : limiter?.wait(at: now) ?? 0
+        let rateLimitWait = limiter?.wait(at: now) ?? 0
+        let wait = isStopped ? 0 : rateLimitWait
         let turn: () -> Void = { [weak self] in
             guard let self else { return }
             isScheduled = false
@@ -232,22 +233,22 @@ private final class PublisherSession {
     private func settle(_ tag: UInt64, _ multiple: Bool, _ isAck: Bool) {
         guard plan.confirmWindow > 0 else { return }
         let now = DispatchTime.now().uptimeNanoseconds
-        let first = multiple ? confirmedUpTo + 1 : tag
+        let firstTag = multiple ? confirmedUpTo + 1 : tag
         guard tag > confirmedUpTo, tag <= published else { return }
         var newlySettled: UInt64 = 0
-        for number in first...tag where !confirmedBeyond.contains(number) {
+        for settledTag in firstTag...tag where !confirmedOutOfOrder.contains(settledTag) {
             newlySettled += 1
-            let sent = publishTimes[Int((number - 1) % UInt64(plan.confirmWindow))]
-            latency.record(nanoseconds: now > sent ? now - sent : 0)
+            let publishTime = publishTimes[Int((settledTag - 1) % UInt64(plan.confirmWindow))]
+            latency.record(nanoseconds: now > publishTime ? now - publishTime : 0)
         }
         if multiple || tag == confirmedUpTo + 1 {
             confirmedUpTo = tag
-            if !confirmedBeyond.isEmpty {
-                confirmedBeyond = confirmedBeyond.filter { $0 > tag }
-                while confirmedBeyond.remove(confirmedUpTo + 1) != nil { confirmedUpTo += 1 }
+            if !confirmedOutOfOrder.isEmpty {
+                confirmedOutOfOrder = confirmedOutOfOrder.filter { $0 > tag }
+                while confirmedOutOfOrder.remove(confirmedUpTo + 1) != nil { confirmedUpTo += 1 }
             }
         } else {
-            confirmedBeyond.insert(tag)
+            confirmedOutOfOrder.insert(tag)
         }
         if isAck {
             totals.confirmed.add(newlySettled, ordering: .relaxed)

@@ -49,9 +49,8 @@ struct LoadQueues {
     /// The queues that one consumer reads. The distribution is even: all queues have the same number of consumers, and
     /// all consumers have the same number of queues, give or take one.
     func names(ofConsumer consumer: Int, of consumers: Int) -> [String] {
-        consumers >= names.count
-            ? [names[consumer % names.count]]
-            : stride(from: consumer, to: names.count, by: consumers).map { names[$0] }
+        if consumers >= names.count { return [names[consumer % names.count]] }
+        return stride(from: consumer, to: names.count, by: consumers).map { names[$0] }
     }
 
     /// The index of the queue that a publisher sends to first. The publishers' starting points are spread evenly.

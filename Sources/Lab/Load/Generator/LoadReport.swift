@@ -66,9 +66,9 @@ package struct LoadReport: Hashable, Sendable, Codable {
         self.seconds = seconds
         self.publishRate = publishRate
         self.consumeRate = consumeRate
-        let counted = consumed > 0 ? consumed : published
-        let overall = seconds > 0 ? Double(counted) / seconds : 0
-        rate = plan.consumeRate > 0 ? consumeRate : overall
+        let messageCount = consumed > 0 ? consumed : published
+        let overallRate = seconds > 0 ? Double(messageCount) / seconds : 0
+        rate = plan.consumeRate > 0 ? consumeRate : overallRate
         megabytesPerSecond = rate * Double(plan.bodyBytes) / 1e6
     }
 
@@ -82,11 +82,12 @@ package struct LoadReport: Hashable, Sendable, Codable {
         for broker in brokers {
             let rounds = reports.filter { $0.broker == broker }.sorted { $0.rate < $1.rate }
             let medianRound = rounds[rounds.count / 2]
-            let base = firstRate ?? medianRound.rate
-            firstRate = base
+            let baselineRate = firstRate ?? medianRound.rate
+            firstRate = baselineRate
             rows.append([
                 broker, medianRound.product, String(Int(medianRound.rate)),
-                base > 0 ? decimal(medianRound.rate / base) : "–", decimal(medianRound.megabytesPerSecond),
+                baselineRate > 0 ? decimal(medianRound.rate / baselineRate) : "–",
+                decimal(medianRound.megabytesPerSecond),
                 medianRound.serverMicrosecondsPerMessage.map(decimal) ?? "–", latency(medianRound.confirmLatency),
                 latency(medianRound.deliveryLatency),
             ])
@@ -94,7 +95,7 @@ package struct LoadReport: Hashable, Sendable, Codable {
         let widths = rows[0].indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
         return rows.map { row in
             zip(row, widths).map { text, width in text + String(repeating: " ", count: width - text.count) }
-                .joined(separator: "  ").trimmingSuffix()
+                .joined(separator: "  ").trimmingTrailingSpaces()
         }.joined(separator: "\n")
     }
 
@@ -113,7 +114,7 @@ package struct LoadReport: Hashable, Sendable, Codable {
 }
 
 extension String {
-    fileprivate func trimmingSuffix() -> String {
+    fileprivate func trimmingTrailingSpaces() -> String {
         var text = self
         while text.last == " " { text.removeLast() }
         return text

@@ -41,21 +41,21 @@ struct LoadRound {
             progress(meter.measure(.publishing, published: published, consumed: consumed))
             try checkFailures()
         }
-        let stopped = DispatchTime.now().uptimeNanoseconds
+        let stopTime = DispatchTime.now().uptimeNanoseconds
         let publishedInTime = published
         let consumedInTime = consumed
         for publisher in publishers { await publisher.stop() }
         for consumer in consumers { consumer.liftRate() }
         try await drain { progress(meter.measure(.draining, published: published, consumed: consumed)) }
-        let last = lastEvent ?? begin
+        let lastEventTime = lastEvent ?? begin
         let cpuAfter = serverProcess.flatMap(ProcessTime.seconds)
         for connection in connections { await connection.close() }
 
-        let publishingSeconds = Double(stopped - begin) / 1e9
+        let publishingSeconds = Double(stopTime - begin) / 1e9
         var report = LoadReport(
             plan: plan, broker: broker, product: product, published: published,
             confirmed: publishers.reduce(0) { $0 + $1.confirmed }, refused: publishers.reduce(0) { $0 + $1.refused },
-            consumed: consumed, seconds: Double(last - begin) / 1e9,
+            consumed: consumed, seconds: Double(lastEventTime - begin) / 1e9,
             publishRate: Double(publishedInTime) / publishingSeconds,
             consumeRate: Double(consumedInTime) / publishingSeconds)
         var confirmLatencies: [LatencyRecorder] = []

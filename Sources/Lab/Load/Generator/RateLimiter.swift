@@ -8,24 +8,28 @@ struct RateLimiter {
     /// The longest time to catch up on, nanoseconds.
     private let maxCatchUp: Double
     /// When the next message is due, nanoseconds on the clock that is passed to `due(at:)`.
-    private var next: Double
+    private var nextDueTime: Double
 
     /// Creates a limiter for `rate` messages per second. The first message is due at `begin`, in nanoseconds.
     init(rate: Double, from begin: UInt64, maxCatchUpNanoseconds: UInt64) {
         interval = 1e9 / rate
         maxCatchUp = Double(maxCatchUpNanoseconds)
-        next = Double(begin)
+        nextDueTime = Double(begin)
     }
 
     /// Returns how many messages are due at `now`, in nanoseconds.
     mutating func due(at now: UInt64) -> Int {
-        next = max(next, Double(now) - maxCatchUp)
-        return next > Double(now) ? 0 : Int((Double(now) - next) / interval) + 1
+        nextDueTime = max(nextDueTime, Double(now) - maxCatchUp)
+        if nextDueTime > Double(now) { return 0 }
+        // The next message is due, and one more for each whole interval that has passed since its time.
+        return Int((Double(now) - nextDueTime) / interval) + 1
     }
 
     /// Records that `count` messages were sent or acknowledged.
-    mutating func advance(_ count: Int) { next += Double(count) * interval }
+    mutating func advance(_ count: Int) { nextDueTime += Double(count) * interval }
 
     /// The nanoseconds until the next message is due, or 0 if it is already due.
-    func wait(at now: UInt64) -> UInt64 { next > Double(now) ? UInt64((next - Double(now)).rounded(.up)) : 0 }
+    func wait(at now: UInt64) -> UInt64 {
+        nextDueTime > Double(now) ? UInt64((nextDueTime - Double(now)).rounded(.up)) : 0
+    }
 }
