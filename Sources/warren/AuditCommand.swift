@@ -126,7 +126,8 @@ struct AuditCommand: AsyncParsableCommand, Subcommand {
 
     private func exit(worst: Severity?, isComplete: Bool) throws {
         guard let level = failOn.findingSeverity else { return }
-        if !isComplete || worst.map({ $0 >= level }) == true { throw ExitCode(ExitStatus.no.rawValue) }
+        let reachesLevel = worst.map { $0 >= level } ?? false
+        if !isComplete || reachesLevel { throw ExitCode(ExitStatus.no.rawValue) }
     }
 
     private func survey() async throws -> BrokerSnapshot {

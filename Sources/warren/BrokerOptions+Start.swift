@@ -32,11 +32,11 @@ extension BrokerOptions {
         do {
             var settings = settings(users: users, log)
             settings.management.tls = tls
-            let running = try await RunningServices.start(
+            let services = try await RunningServices.start(
                 ClusterOptions(nodes: nodeCount, host: bind, data: options, allowsFaults: faults), ports: ports,
                 node: settings.node, management: settings.management, trouble: Self.say, progress: Self.progress())
             do {
-                return try await running.withMetrics(
+                return try await services.withMetrics(
                     host: bind, port: metricsPort, isEncrypted: isTLSOnly, settings: settings.management)
             } catch let error as ManagementListenError {
                 throw Failure(
@@ -76,9 +76,9 @@ extension BrokerOptions {
 
     /// Reports the progress of reading a journal, if that takes more than a second.
     private static func progress() -> @Sendable (DataDirectory.Progress) -> Void {
-        let begin = ContinuousClock.now
+        let startedAt = ContinuousClock.now
         return { progress in
-            guard progress.total > 0, ContinuousClock.now - begin > .seconds(1) else { return }
+            guard progress.total > 0, ContinuousClock.now - startedAt > .seconds(1) else { return }
             say("reading segment \(progress.segments) of \(progress.total) …")
         }
     }
@@ -94,17 +94,24 @@ extension BrokerPorts {
 
     /// The command-line option that requested a port; nil if the system chose the port.
     func option(of port: Int, nodes: Int) -> String? {
-        named.first { $0.port.map { ($0..<$0 + nodes).contains(port) } == true }?.option
+        let match = named.first { _, firstPort in
+            guard let firstPort else { return false }
+            return (firstPort..<firstPort + nodes).contains(port)
+        }
+        return match?.option
     }
 
     /// Throws if two options ask for the same port.
     func checkOverlap(nodes: Int) throws {
-        let fixed = named.compactMap { option, port in port.flatMap { $0 == 0 ? nil : (option: option, port: $0) } }
-        for (place, one) in fixed.enumerated() {
+        // Port 0 asks for any free port, so it cannot overlap.
+        let fixedPorts = named.compactMap { option, port in
+            port.flatMap { $0 == 0 ? nil : (option: option, port: $0) }
+        }
+        for (index, second) in fixedPorts.enumerated() {
             // Each option takes one consecutive port for each node.
-            for other in fixed[..<place] where abs(one.port - other.port) < nodes {
+            for first in fixedPorts[..<index] where abs(second.port - first.port) < nodes {
                 throw Failure(
-                    "\(other.option) \(other.port) and \(one.option) \(one.port) overlap: choose ports that are at "
+                    "\(first.option) \(first.port) and \(second.option) \(second.port) overlap: choose ports that are at "
                         + "least \(nodes) apart", .usage)
             }
         }

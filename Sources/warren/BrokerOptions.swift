@@ -91,15 +91,16 @@ struct BrokerOptions: ParsableArguments {
     /// require it.
     var firstGiven: String? {
         get throws {
-            let standard = try Self.parse([])
+            let defaults = try Self.parse([])
             let options = [
-                ("--nodes", nodes != nil), ("--faults", faults), ("--bind", bind != standard.bind),
-                ("--http-host", !httpHosts.isEmpty), ("--memory-limit", memoryLimitMiB != standard.memoryLimitMiB),
-                ("--data", data != nil), ("--ephemeral", ephemeral), ("--sync", sync != standard.sync),
+                ("--nodes", nodes != nil), ("--faults", faults), ("--bind", bind != defaults.bind),
+                ("--http-host", !httpHosts.isEmpty), ("--memory-limit", memoryLimitMiB != defaults.memoryLimitMiB),
+                ("--data", data != nil), ("--ephemeral", ephemeral), ("--sync", sync != defaults.sync),
                 ("--salvage", salvage), ("--tls-certificate", tls.certificate != nil),
-                ("--segment-size", segmentKiB != standard.segmentKiB),
+                ("--segment-size", segmentKiB != defaults.segmentKiB),
             ]
-            return (options + chosenPorts.named.map { ($0.option, $0.port != nil) }).first { $0.1 }?.0
+            let portOptions = chosenPorts.named.map { ($0.option, $0.port != nil) }
+            return (options + portOptions).first { _, isGiven in isGiven }?.0
         }
     }
 
@@ -114,9 +115,10 @@ struct BrokerOptions: ParsableArguments {
         }
         if faults, nodes == 1 { throw ValidationError("--faults requires a cluster: use --nodes 3") }
         for (name, port) in chosenPorts.named {
-            let last = 65536 - (nodes ?? 1)
-            guard let port, !(0...last).contains(port) else { continue }
-            throw ValidationError("\(name) \(port) is not a port: use 0 (any free one) to \(last)")
+            // Each further node uses the next port, and the last node's port must not exceed 65535.
+            let highestPort = 65536 - (nodes ?? 1)
+            guard let port, !(0...highestPort).contains(port) else { continue }
+            throw ValidationError("\(name) \(port) is not a port: use 0 (any free one) to \(highestPort)")
         }
         if !(16...1_048_576).contains(memoryLimitMiB) {
             throw ValidationError("--memory-limit \(memoryLimitMiB): use 16 to 1048576 MiB")

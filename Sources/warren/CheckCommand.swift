@@ -106,6 +106,7 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
     private func printLines(_ lines: [String]) { print(lines.map(\.visible).joined(separator: "\n")) }
 
     private static func withoutLogin(_ address: String) -> String {
+        // Remove everything up to the last `@`, except for a scheme and its `//`.
         address.replacing(/(^|\/\/)(?!.*\/\/).*@/) { $0.1 }
     }
 
@@ -116,9 +117,9 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
     static func nagiosReport(of error: any Error, arguments: [String]) -> NagiosReport? {
         let words = arguments.flatMap { $0.split(separator: "=", maxSplits: 1) }
         let asksForNagios = zip(words, words.dropFirst()).contains { $0 == "--format" && $1 == Format.nagios.rawValue }
-        guard asksForNagios, words.contains("check"), !(error is ExitCode), !exitCode(for: error).isSuccess else {
-            return nil
-        }
+        guard asksForNagios, words.contains("check") else { return nil }
+        // An `ExitCode` is thrown after the report was printed, and a successful exit is for `--help` or `--version`.
+        if error is ExitCode || exitCode(for: error).isSuccess { return nil }
         guard let failure = error as? Failure else {
             return NagiosReport(error: message(for: error), isBrokerDown: false)
         }

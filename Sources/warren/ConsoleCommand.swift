@@ -45,28 +45,28 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
         }
         // A password command may hang, so ctrl-c must work meanwhile.
         if let target = try await ConsoleSession.beforeScreen(isEphemeral: false, remote.target) {
-            let end = await Result(ConsoleSession(broker: try target.broker(display), display: display).run)
+            let outcome = await Result(ConsoleSession(broker: try target.broker(display), display: display).run)
             for endpoint in target.endpoints { await endpoint.shutdown() }
-            return try end.get()
+            return try outcome.get()
         }
         var settings = try display.settings(label: broker.data == nil ? "ephemeral" : nil)
         settings.isEmbedded = true
         settings.copiesOwner = broker.identity
         let log = EventLog.ofConsole()
         defer { log?.finish() }
-        let running = try await ConsoleSession.beforeScreen(isEphemeral: broker.data == nil) {
+        let services = try await ConsoleSession.beforeScreen(isEphemeral: broker.data == nil) {
             try await broker.start(defaultPort: 5672, login: remote.login, tls: broker.tls.load(log), log: log)
         }
-        settings.amqpAddress = running.amqpDescription
+        settings.amqpAddress = services.amqpDescription
         if Screen.isAvailable {
             settings.welcome = Welcome(
-                readyLine: running.readyLine, user: remote.login.user, keepsUsers: broker.data != nil)
+                readyLine: services.readyLine, user: remote.login.user, keepsUsers: broker.data != nil)
         }
-        let embedded = ConsoleBroker(
-            endpoints: [running.endpoint], settings: settings, interval: display.interval ?? .seconds(1),
-            mover: try running.mover(), drills: try running.drills())
-        let end = await Result(ConsoleSession(broker: embedded, display: display).run)
-        try await running.stop()
-        try end.get()
+        let embeddedBroker = ConsoleBroker(
+            endpoints: [services.endpoint], settings: settings, interval: display.interval ?? .seconds(1),
+            mover: try services.mover(), drills: try services.drills())
+        let outcome = await Result(ConsoleSession(broker: embeddedBroker, display: display).run)
+        try await services.stop()
+        try outcome.get()
     }
 }

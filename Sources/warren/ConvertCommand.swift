@@ -41,9 +41,9 @@ extension MessagesCommand {
                 if !options.yes, plans.contains(where: { $0.stage != .done }) {
                     try await Confirmation.ask(orFailWith: "nothing was changed")
                 }
-                var readdressed: Set<QueueID> = []
+                var readdressedQueues: Set<QueueID> = []
                 for plan in plans where try allowReaddressing || confirmsReaddressing(plan) {
-                    readdressed.insert(plan.names.queue)
+                    readdressedQueues.insert(plan.names.queue)
                 }
                 for plan in plans {
                     // Warn of duplicates now. The result mentions them too, but is never printed if this run is killed
@@ -53,7 +53,7 @@ extension MessagesCommand {
                     }
                     var order = Conversion.order(for: plan.names.queue, safetyCopies: options.safetyCopies(of: target))
                     order.allowsConversion = options.allowConversion
-                    order.allowsReaddressing = readdressed.contains(order.from)
+                    order.allowsReaddressing = readdressedQueues.contains(order.from)
                     let failure = "\(order.from.name) was not converted"
                     do {
                         let result = try await convert(order, at: endpoint, by: target.mover)
@@ -80,8 +80,8 @@ extension MessagesCommand {
                 }
                 for line in lines { dryRun ? Main.standardOutput(line.visible) : Main.standardError(line.visible) }
             }
-            for line in try await SideEffects.read(plans.map { .convertQueue($0.names.queue) }, at: endpoint).sentences
-            {
+            let sideEffects = try await SideEffects.read(plans.map { .convertQueue($0.names.queue) }, at: endpoint)
+            for line in sideEffects.sentences {
                 dryRun ? Main.standardOutput(line.visible) : Main.standardError(line.visible)
             }
             guard plans.count == ids.count else {
@@ -114,10 +114,10 @@ extension MessagesCommand {
                 cleaningUpWithin: StopSignals.cleanupTime, else: "run the command again to finish the conversion"
             ) {
                 let progress = MoveProgress()
-                let begin = ActionRecord(
+                let startRecord = ActionRecord(
                     action: "convert", kind: "queue", target: order.from, settings: [:], endpoint: endpoint.address,
                     time: Date())
-                let result = try await Options.log.record(begin, result: MutationResult.converted) {
+                let result = try await Options.log.record(startRecord, result: MutationResult.converted) {
                     defer { progress.end() }
                     return try await Conversion.run(order, at: endpoint, by: mover) {
                         progress.show($1, of: $0.from.name)

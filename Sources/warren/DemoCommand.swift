@@ -44,40 +44,40 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
         broker.faults = broker.nodeCount > 1
         let log = EventLog.ofConsole()
         defer { log?.finish() }
-        let running = try await ConsoleSession.beforeScreen(isEphemeral: broker.data == nil) { [broker] in
+        let services = try await ConsoleSession.beforeScreen(isEphemeral: broker.data == nil) { [broker] in
             try await broker.start(defaultPort: 0, login: login, tls: broker.tls.load(log), log: log)
         }
-        let workload = DemoWorkload(uris: try running.uris)
+        let workload = DemoWorkload(uris: try services.uris)
         if let folder = broker.data,
             let conflict = try await ConsoleSession.beforeScreen(isEphemeral: false, workload.conflict)
         {
-            try await running.stop()
+            try await services.stop()
             throw Failure(
                 "--data \(folder) is not compatible with this demo: \(conflict). Use an empty directory", .usage)
         }
-        for policy in DemoWorkload.policies { try await running.endpoint.setPolicy(policy) }
-        running.countClients { workload.counts }
-        var endpoint = running.endpoint
+        for policy in DemoWorkload.policies { try await services.endpoint.setPolicy(policy) }
+        services.countClients { workload.counts }
+        var endpoint = services.endpoint
         endpoint.onPurge = { vhost, queue in if vhost == "/" { workload.purged(queue) } }
-        settings.amqpAddress = running.amqpDescription
+        settings.amqpAddress = services.amqpDescription
         settings.copiesOwner = broker.identity
-        var embedded = ConsoleBroker(
+        var embeddedBroker = ConsoleBroker(
             endpoints: [endpoint], settings: settings, interval: display.interval ?? .seconds(1),
-            mover: try running.mover(), drills: try running.drills())
-        embedded.onTimeline = workload.timeline
-        embedded.onPurgeWithCopy = endpoint.onPurge
-        embedded.onConversion = workload.converting
-        embedded.onFrame = workload.frameDrawn
-        let end = await Result {
-            guard Screen.isAvailable else { return try await tellStory(on: embedded, workload) }
+            mover: try services.mover(), drills: try services.drills())
+        embeddedBroker.onTimeline = workload.timeline
+        embeddedBroker.onPurgeWithCopy = endpoint.onPurge
+        embeddedBroker.onConversion = workload.converting
+        embeddedBroker.onFrame = workload.frameDrawn
+        let outcome = await Result {
+            guard Screen.isAvailable else { return try await tellStory(on: embeddedBroker, workload) }
             let traffic = Task { await workload.run() }
-            let end = await Result(ConsoleSession(broker: embedded, display: display).run)
+            let outcome = await Result(ConsoleSession(broker: embeddedBroker, display: display).run)
             traffic.cancel()
             await traffic.value
-            try end.get()
+            try outcome.get()
         }
-        try await running.stop()
-        try end.get()
+        try await services.stop()
+        try outcome.get()
     }
 
     /// How long the last confirmed messages may take to arrive on a busy machine.
@@ -94,7 +94,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
         defer { directory.remove() }
         let log = ActionLog(file: directory.url.appending(path: "actions.jsonl"))
         try await StopSignals.run(cleaningUpWithin: .seconds(10), else: "the demo's directory is kept") {
-            let (story, end) = AsyncStream.makeStream(of: Never.self)
+            let (story, storyContinuation) = AsyncStream.makeStream(of: Never.self)
             // An error in the story cancels the traffic.
             async let traffic: Void = workload.run(until: { for await _ in story {} }, draining: Self.maxDelivery)
             do {
@@ -102,7 +102,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
             } catch let failure as DemoStory.Failure {
                 throw Failure(failure.description, .unavailable)
             }
-            end.finish()
+            storyContinuation.finish()
             await traffic
         }
         let counts = workload.counts

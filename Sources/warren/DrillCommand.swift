@@ -112,8 +112,8 @@ struct DrillCommand: Subcommand {
 
         private static func drill(_ name: String) throws -> Drill {
             guard let drill = Drill(rawValue: name) else {
-                let known = Drill.allCases.map(\.rawValue).joined(separator: ", ")
-                throw Failure("there is no drill '\(name)': use \(known)", .usage)
+                let drillNames = Drill.allCases.map(\.rawValue).joined(separator: ", ")
+                throw Failure("there is no drill '\(name)': use \(drillNames)", .usage)
             }
             return drill
         }
@@ -125,7 +125,8 @@ struct DrillCommand: Subcommand {
             for case let command? in [crashCommand, restartCommand] {
                 // Refuse a command that is empty or ends with `;`, `&` or `|`, because the shell would run the appended
                 // node name as a program.
-                guard command.last(where: { !$0.isWhitespace }).map(";&|".contains) ?? true else { continue }
+                let lastCharacter = command.last { !$0.isWhitespace }
+                if let lastCharacter, !";&|".contains(lastCharacter) { continue }
                 throw ValidationError("'\(command)' must end with a command, to which the node's name is appended")
             }
             if uris.isEmpty, crashCommand != nil || !management.isEmpty {
@@ -155,7 +156,7 @@ struct DrillCommand: Subcommand {
             let (target, endpoints) = try target()
             let scratch = ScratchCluster(options: options)
             let risk = "nodes may be down, and queues warren.drill.* may be left behind"
-            let end = await Result {
+            let outcome = await Result {
                 try await StopSignals.run(cleaningUpWithin: Self.cleanupPatience, else: risk) { [options] in
                     try await runAll(drills) { drill, progress in
                         guard let target else { return await scratch.run(drill, progress: progress) }
@@ -164,7 +165,7 @@ struct DrillCommand: Subcommand {
                 }
             }
             for endpoint in endpoints { await endpoint.shutdown() }
-            try conclude(end.get())
+            try conclude(outcome.get())
         }
 
         /// The broker that the options name; nil for the throw-away cluster.
@@ -239,10 +240,10 @@ struct DrillCommand: Subcommand {
         }
 
         private func conclude(_ reports: [DrillReport]) throws {
-            let failed = reports.filter { $0.verdict == .fails }.map(\.drill.rawValue)
-            if !failed.isEmpty { throw Failure("a claim fails in: \(failed.joined(separator: ", "))", .no) }
-            if let broken = reports.first(where: { $0.verdict == .unfinished }) {
-                throw Failure("the drill \(broken.drill.rawValue) did not finish", .unavailable)
+            let failedDrills = reports.filter { $0.verdict == .fails }.map(\.drill.rawValue)
+            if !failedDrills.isEmpty { throw Failure("a claim fails in: \(failedDrills.joined(separator: ", "))", .no) }
+            if let unfinishedReport = reports.first(where: { $0.verdict == .unfinished }) {
+                throw Failure("the drill \(unfinishedReport.drill.rawValue) did not finish", .unavailable)
             }
         }
     }

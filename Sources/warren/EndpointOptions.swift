@@ -69,7 +69,7 @@ struct EndpointOptions: ParsableArguments {
             ("--insecure", insecure), ("--cacertfile", cacertfile != nil), ("--certfile", certfile != nil),
             ("--amqp", !amqpAddresses.isEmpty), ("--metrics", !metricsAddresses.isEmpty),
         ]
-        return options.first { $0.1 }?.0
+        return options.first { _, isGiven in isGiven }?.0
     }
 
     func validate() throws {
@@ -113,10 +113,11 @@ struct EndpointOptions: ParsableArguments {
         guard namesBroker else { return nil }
         do {
             var plan = try await plan()
-            let places = try addresses.map { try BrokerAddress($0, allowsInsecure: insecure) }
+            let typedAddresses = try addresses.map { try BrokerAddress($0, allowsInsecure: insecure) }
+            let canPrompt = LoginPrompt.isAvailable && plan.context?.token == nil
             let connector = Connector(
-                places + plan.urls.map(BrokerAddress.init(url:)), user: try user(of: plan),
-                ask: LoginPrompt.isAvailable && plan.context?.token == nil ? LoginPrompt.ask : nil,
+                typedAddresses + plan.urls.map(BrokerAddress.init(url:)), user: try user(of: plan),
+                ask: canPrompt ? LoginPrompt.ask : nil,
                 say: Main.warn, knock: plan.knock)
             (plan.urls, plan.login) = try await connector.find()
             return try RemoteTarget(plan)
@@ -127,18 +128,18 @@ struct EndpointOptions: ParsableArguments {
 
     private func plan() async throws -> RemoteTarget.Plan {
         let environment = ProcessInfo.processInfo.environment
-        var found = try Failure.reading("--context") {
+        var savedContext = try Failure.reading("--context") {
             try context.map { try ContextFile.load(path: nil, environment: environment).context(named: $0) }
         }
-        if found?.token != nil, login.user != nil || login.passwordFile != nil {
+        if savedContext?.token != nil, login.user != nil || login.passwordFile != nil {
             throw Failure("this context logs in with a token: leave out --user and --password-file", .usage)
         }
         // If `--user` names another user, drop the context's password, which belongs to the context's user.
-        if let user = login.user, user != found?.user {
-            found?.user = nil
-            found?.password = nil
+        if let user = login.user, user != savedContext?.user {
+            savedContext?.user = nil
+            savedContext?.password = nil
         }
-        var plan = RemoteTarget.Plan(found, environment: environment)
+        var plan = RemoteTarget.Plan(savedContext, environment: environment)
         if let user = login.user { plan.environment[Credentials.userVariable] = user }
         if !amqpAddresses.isEmpty {
             plan.amqpURLs = amqpAddresses
@@ -150,16 +151,16 @@ struct EndpointOptions: ParsableArguments {
         }
         plan.allowsInsecure = plan.allowsInsecure || insecure
         plan.warn = Main.warn
-        plan.vhost = vhost ?? found?.vhost
+        plan.vhost = vhost ?? savedContext?.vhost
         if let cacertfile { plan.tls.authorities = cacertfile }
         if let certfile {
             plan.tls.certificate = certfile
             plan.tls.key = keyfile
         }
-        if let found { plan.tunnel = try await Tunnel.open(found) }
+        if let savedContext { plan.tunnel = try await Tunnel.open(savedContext) }
         plan.password = try login.password()
-        if plan.password == nil { plan.password = try await found?.password?.read(environment: environment) }
-        plan.firstToken = try await found?.token?.read(.token, environment: environment)
+        if plan.password == nil { plan.password = try await savedContext?.password?.read(environment: environment) }
+        plan.firstToken = try await savedContext?.token?.read(.token, environment: environment)
         return plan
     }
 

@@ -19,6 +19,7 @@ struct HelpPage {
             return text
         }
         var command: any ParsableCommand.Type = WarrenCommand.self
+        // The subcommands' names follow the two words "USAGE: warren".
         for word in usage.split(separator: " ").dropFirst(2) {
             guard let child = command.configuration.subcommands.first(where: { $0.name == word }) else { break }
             command = child
@@ -36,7 +37,8 @@ struct HelpPage {
     private func droppingUnusedOptions(from lines: [String]) -> [String] {
         var isDropping = false
         return lines.filter { line in
-            if !line.hasPrefix("   ") { isDropping = unusedOptions.contains { (line + " ").hasPrefix("  \($0) ") } }
+            let isContinuation = line.hasPrefix("   ")
+            if !isContinuation { isDropping = unusedOptions.contains { (line + " ").hasPrefix("  \($0) ") } }
             return !isDropping
         }
     }

@@ -48,8 +48,9 @@ struct KnownContexts {
     /// Opens a context without the terminal.
     @Sendable func open(_ name: String, login: Login?) async throws -> ConsoleBroker {
         // Reload the file if the context was unknown at the start, because the user has since added it in the console.
+        let knownContext = try? file.get().context(named: name)
         let context =
-            try (try? file.get().context(named: name))
+            try knownContext
             ?? ContextFile.load(path: nil, environment: ProcessInfo.processInfo.environment).context(named: name)
         var broker = try await RemoteTarget(opening: context, login: login).broker(display)
         complete(&broker.settings)

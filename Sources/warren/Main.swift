@@ -10,29 +10,29 @@ import WarrenTerminal
 @main
 enum Main {
     static func main() {
-        let parsed: any ParsableCommand
+        let parsedCommand: any ParsableCommand
         do {
             try WarrenCommand.checkSubcommands(in: CommandLine.arguments.dropFirst())
-            parsed = try WarrenCommand.parseAsRoot()
-            try refuseForeignOptions(of: type(of: parsed))
+            parsedCommand = try WarrenCommand.parseAsRoot()
+            try refuseForeignOptions(of: type(of: parsedCommand))
         } catch {
             end(with: error)
         }
-        let opensScreen = parsed is any ConsoleHost && Screen.isAvailable
+        let opensScreen = parsedCommand is any ConsoleHost && Screen.isAvailable
         // Block the signals before any thread starts, so that only the screen receives them.
         if opensScreen {
             Screen.blockSignals()
             keepMemorySmall()
         }
-        let command = Carried(parsed)
-        let ended = DispatchSemaphore(value: 0)
+        let command = Carried(parsedCommand)
+        let commandEnded = DispatchSemaphore(value: 0)
         Task.detached {
             await run(command.value)
-            ended.signal()
+            commandEnded.signal()
         }
         // `dispatchMain` would unblock all signals on this thread, so they would be delivered here or to the handlers
         // of curses, and never reach the screen. With a screen, this thread therefore only waits, with signals blocked.
-        if opensScreen { ended.wait() } else { waitInDispatch(ended) }
+        if opensScreen { commandEnded.wait() } else { waitInDispatch(commandEnded) }
     }
 
     /// The parser assigns the console's options to `WarrenCommand` wherever they appear, so a subcommand that lacks
@@ -82,9 +82,9 @@ enum Main {
         warren_map_above(640 << 10)
     }
 
-    private static func waitInDispatch(_ ended: DispatchSemaphore) {
+    private static func waitInDispatch(_ commandEnded: DispatchSemaphore) {
         Thread.detachNewThread {
-            ended.wait()
+            commandEnded.wait()
             exit(0)
         }
         dispatchMain()

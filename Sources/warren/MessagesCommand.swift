@@ -89,23 +89,24 @@ struct MessagesCommand: Subcommand {
             let queue = names.dropFirst().first
             // Standard input has other messages each time, so there is no earlier restore to resume.
             let fromLine = fromLine ?? (names[0] == StandardStream.name ? 1 : nil)
-            let saved: QueueID?
+            let savedFrom: QueueID?
             do {
                 let reader = try MessageFileReader(path: file)
                 try reader.skip(to: fromLine ?? 1)
-                saved = try reader.next()?.queue
+                savedFrom = try reader.next()?.queue
             } catch {
                 throw Failure(error.description, .usage)
             }
-            guard let saved else { throw Failure("\(file) has no messages to restore", .no) }
+            guard let savedFrom else { throw Failure("\(file) has no messages to restore", .no) }
             // Accept messages that were saved from different virtual hosts only if the user names both the queue and
             // its vhost.
             let source = RestoreFile(
                 path: file, firstLine: fromLine, notes: Options.log.restoreNotes,
-                savedVhost: queue != nil && options.remote.vhost != nil ? nil : saved.vhost,
-                savedQueue: queue == nil ? saved.name : nil)
-            try await options.run(preferring: queue == nil ? saved.vhost : nil, otherwise: saved.vhost) { vhost in
-                let name = queue ?? saved.name
+                savedVhost: queue != nil && options.remote.vhost != nil ? nil : savedFrom.vhost,
+                savedQueue: queue == nil ? savedFrom.name : nil)
+            let preferredVhost = queue == nil ? savedFrom.vhost : nil
+            try await options.run(preferring: preferredVhost, otherwise: savedFrom.vhost) { vhost in
+                let name = queue ?? savedFrom.name
                 return MoveOrder(from: QueueID(vhost: vhost, name: name), source: .file(source), to: .queue(name))
             }
         }
@@ -244,14 +245,15 @@ struct MessagesCommand: Subcommand {
                 var destination: MessageMover.Destination?
                 var place = "Queue \(order.from.name) in vhost \(order.from.vhost) on \(endpoint.address)"
                 if other != nil || otherVhost != nil {
-                    let far = other ?? target
-                    let farVhost = otherVhost ?? order.from.vhost
-                    let farEndpoint = far.endpoints[try await RemoteEndpoint.firstOverview(of: far.endpoints).place]
-                    destination = MessageMover.Destination(far.mover, at: farEndpoint, vhost: farVhost)
-                    place += "; the target is in vhost \(farVhost) on \(farEndpoint.address)"
+                    let targetBroker = other ?? target
+                    let targetVhost = otherVhost ?? order.from.vhost
+                    let index = try await RemoteEndpoint.firstOverview(of: targetBroker.endpoints).place
+                    let targetEndpoint = targetBroker.endpoints[index]
+                    destination = MessageMover.Destination(targetBroker.mover, at: targetEndpoint, vhost: targetVhost)
+                    place += "; the target is in vhost \(targetVhost) on \(targetEndpoint.address)"
                 }
-                for killed in try Self.log.claimInterruptedMoves() {
-                    Main.warn(killed.interruption())
+                for interruptedMove in try Self.log.claimInterruptedMoves() {
+                    Main.warn(interruptedMove.interruption())
                 }
                 let tally: MoveTally
                 if order.target == .origin, yes || LoginPrompt.isAvailable {
@@ -276,7 +278,7 @@ struct MessagesCommand: Subcommand {
         }
 
         /// Says what will happen, and asks unless `--yes` was given. With `--yes`, only an order with warnings is described.
-        private func ask(_ plan: MovePlan, place: String, adding more: [String] = []) async throws {
+        private func ask(_ plan: MovePlan, place: String, adding extraLines: [String] = []) async throws {
             let notice = MoveNotice(plan)
             let order = plan.order
             if yes, notice.warnings.isEmpty { return }
@@ -287,7 +289,7 @@ struct MessagesCommand: Subcommand {
                 lines.append(
                     "If this restore was interrupted, it resumes where it stopped. Use --from-line 1 to restart.")
             }
-            for line in lines + notice.lines + more { Main.standardError(line.visible) }
+            for line in lines + notice.lines + extraLines { Main.standardError(line.visible) }
             if yes { return }
             try await Confirmation.ask(
                 typing: notice.risksLoss ? order.from.name : nil, orFailWith: "no message was moved")
@@ -299,54 +301,55 @@ struct MessagesCommand: Subcommand {
             async throws -> MoveTally
         {
             var order = order
-            var said: [String] = []
-            let look = try await MovePlan.read(order.look, at: endpoint)
-            if look.isHarmedByReturn {
+            var printedWarnings: [String] = []
+            let readingPlan = try await MovePlan.read(order.look, at: endpoint)
+            if readingPlan.isHarmedByReturn {
                 order.count = min(order.count, try await mover.countReady(in: order.from, at: endpoint))
                 guard order.count > 0 else { return MoveTally() }
                 let plan = try await MovePlan.read(order, at: endpoint)
                 var refusal = MoveTally()
                 refusal.problem = try await mover.obstacle(to: plan, at: endpoint)
                 guard refusal.problem == nil else { return refusal }
-                let whileHeld = MoveNotice(look).warnings.filter { warning in
+                let holdWarnings = MoveNotice(readingPlan).warnings.filter { warning in
                     !MoveNotice(plan).warnings.contains { $0.hasSuffix(warning) }
                 }
-                try await ask(plan, place: place, adding: whileHeld + (yes ? [] : [MoveNotice.onlyQuestion]))
+                try await ask(plan, place: place, adding: holdWarnings + (yes ? [] : [MoveNotice.onlyQuestion]))
                 order.isReviewed = false
-                said = MoveNotice(plan).warnings
-            } else if !MoveNotice(look).warnings.isEmpty {
-                try await ask(look, place: place)
+                printedWarnings = MoveNotice(plan).warnings
+            } else if !MoveNotice(readingPlan).warnings.isEmpty {
+                try await ask(readingPlan, place: place)
             }
-            return try await stoppable { [order, said] in
-                try await readAndSendBack(order, after: said, by: mover, at: endpoint, place: place)
+            return try await stoppable { [order, printedWarnings] in
+                try await readAndSendBack(order, after: printedWarnings, by: mover, at: endpoint, place: place)
             }
         }
 
-        /// Reads and holds the messages, and then sends them back. `said` has the warnings that were already printed.
+        /// Reads and holds the messages, and then sends them back. The `printedWarnings` are not printed again.
         private func readAndSendBack(
-            _ order: MoveOrder, after said: [String], by mover: MessageMover, at endpoint: RemoteEndpoint, place: String
+            _ order: MoveOrder, after printedWarnings: [String], by mover: MessageMover, at endpoint: RemoteEndpoint,
+            place: String
         ) async throws -> MoveTally {
             let reading = ReadOrder.queue(order.from, count: order.look.count, safetyCopies: order.safetyCopies)
             let source = try await mover.begin(reading, at: endpoint)
             let result = await Result {
-                var held: [ReadMessage] = []
+                var heldMessages: [ReadMessage] = []
                 while source.hold?.isReading == true {
-                    held += try source.dequeue(atMost: .max)
+                    heldMessages += try source.dequeue(atMost: .max)
                     try await Task.sleep(for: .milliseconds(20))
                 }
-                held += try source.dequeue(atMost: .max)
-                let listed = order.listing(held, waiting: source.hold?.waiting ?? 0)
-                guard listed.count > 0, let holder = source as? any MessageMoving else { return MoveTally() }
-                let plan = try await MovePlan.read(listed, at: endpoint)
-                if listed.isReviewed {
+                heldMessages += try source.dequeue(atMost: .max)
+                let listedOrder = order.listing(heldMessages, waiting: source.hold?.waiting ?? 0)
+                guard listedOrder.count > 0, let holder = source as? any MessageMoving else { return MoveTally() }
+                let plan = try await MovePlan.read(listedOrder, at: endpoint)
+                if listedOrder.isReviewed {
                     try await ask(plan, place: place)
                 } else {
-                    for warning in MoveNotice(plan).warnings where !said.contains(warning) {
+                    for warning in MoveNotice(plan).warnings where !printedWarnings.contains(warning) {
                         Main.standardError(warning.visible)
                     }
                 }
-                return try await carryOut(listed, at: endpoint) {
-                    try await holder.move(listed, at: endpoint, report: $0)
+                return try await carryOut(listedOrder, at: endpoint) {
+                    try await holder.move(listedOrder, at: endpoint, report: $0)
                 }
             }
             await source.close()

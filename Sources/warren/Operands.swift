@@ -16,6 +16,7 @@ struct Operands {
         let hasSpareWord = use == .changing && words.count > names.count
         let mayBeginWithAddress = hasSpareWord || words.first.map(Self.isAddress) == true
         let beginsWithAddress = !remote.namesBroker && mayBeginWithAddress
+        // Words that the command cannot take as its own arguments are addresses.
         let addressCount = max(words.count - names.count - more, beginsWithAddress ? 1 : 0)
         self.remote = try remote.adding(Array(words.prefix(addressCount)), for: use)
         values = Array(words.dropFirst(addressCount))

@@ -48,13 +48,13 @@ struct QueuesCommand: Subcommand {
             if let word = addresses.first(where: { $0.contains(where: "*<>~!".contains) }) {
                 throw Failure("'\(word)' is not an address. To filter the list, use --filter '\(word)'", .usage)
             }
-            let all = try await remote.adding(addresses, for: .reading).snapshot(of: .queues, withAllPages: true)
-            let matching = try Failure.reading("--filter") { try all.keepingQueues(matching: filter) }
-            all.gap.map(Main.warn)
-            if !filter.isEmpty, matching.monitor.queues.value?.items.isEmpty == true {
+            let snapshot = try await remote.adding(addresses, for: .reading).snapshot(of: .queues, withAllPages: true)
+            let filteredSnapshot = try Failure.reading("--filter") { try snapshot.keepingQueues(matching: filter) }
+            snapshot.gap.map(Main.warn)
+            if !filter.isEmpty, filteredSnapshot.monitor.queues.value?.items.isEmpty == true {
                 Main.warn("no queue matches the filter")
             }
-            print(format == .text ? matching.table.joined(separator: "\n") : try matching.json())
+            print(format == .text ? filteredSnapshot.table.joined(separator: "\n") : try filteredSnapshot.json())
         }
     }
 

@@ -34,9 +34,10 @@ extension RemoteTarget {
     /// Measures confirms through each node.
     var probe: ConfirmProbe {
         ConfirmProbe { vhost throws(EndpointError) in
-            let found = try await amqp.findAll()
-            let all = MessageMover(origin: origin) { () throws(EndpointError) in found.map(\.address) }
-            return zip(found, try await prove(all, in: vhost)).map { ($0.node ?? $1.description, $1) }
+            let listeners = try await amqp.findAll()
+            let mover = MessageMover(origin: origin) { () throws(EndpointError) in listeners.map(\.address) }
+            let provenURIs = try await prove(mover, in: vhost)
+            return zip(listeners, provenURIs).map { listener, uri in (listener.node ?? uri.description, uri) }
         }
     }
 }

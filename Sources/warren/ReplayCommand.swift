@@ -42,7 +42,8 @@ struct ReplayCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
                 throw Failure(error.description, .usage)
             }
         }
-        guard Screen.isAvailable, !report, since == nil, until == nil else {
+        let wantsReport = report || since != nil || until != nil
+        if !Screen.isAvailable || wantsReport {
             do throws(RecordingError) {
                 return print(try recording.report(utcOffset: settings.utcOffset, since: since, until: until))
             } catch {

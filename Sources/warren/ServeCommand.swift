@@ -52,24 +52,24 @@ struct ServeCommand: AsyncParsableCommand, Subcommand {
         let log = EventLog(logLevel.level, to: .standardError)
         defer { log.finish() }
         let tls = try broker.tls.load(log)
-        let reloading = tls.map { ReloadSignal($0, log: log) }
-        defer { withExtendedLifetime(reloading) {} }
-        let running = try await signals.whileStarting(isEphemeral: broker.ephemeral) {
+        let reloadSignal = tls.map { ReloadSignal($0, log: log) }
+        defer { withExtendedLifetime(reloadSignal) {} }
+        let services = try await signals.whileStarting(isEphemeral: broker.ephemeral) {
             try await broker.start(
                 defaultPort: 5672, defaultHTTPPort: 15672, defaultData: broker.standardData, login: login, tls: tls,
                 isTLSOnly: isTLSOnly, log: log)
         }
-        if let report = running.recoveryReport { Main.standardError("warren: " + report) }
-        Main.standardOutput(running.readyLine)
+        if let report = services.recoveryReport { Main.standardError("warren: " + report) }
+        Main.standardOutput(services.readyLine)
         // If the disk of a single node fails, the program ends as after a signal. In a cluster only that node ends.
-        let watching = Task {
-            let failure = await running.storageFailure()
+        let storageWatcher = Task {
+            let failure = await services.storageFailure()
             if failure != nil { signals.cancel() }
             return failure
         }
         await signals.wait()
-        try await running.stop()
-        if let failure = await watching.value { throw Failure(failure.description, .ioError) }
+        try await services.stop()
+        if let failure = await storageWatcher.value { throw Failure(failure.description, .ioError) }
     }
 }
 

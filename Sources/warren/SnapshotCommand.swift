@@ -67,18 +67,21 @@ struct SnapshotCommand: AsyncParsableCommand, Subcommand {
     }
 
     func run() async throws {
-        guard panel != .contexts else { return print(try written(await ofAllContexts(DisplayOptions.parse([])))) }
+        if panel == .contexts {
+            let snapshot = try await ofAllContexts(DisplayOptions.parse([]))
+            return print(try formatted(snapshot))
+        }
         let isTable = format == .text && size == nil && panel.noun != nil
         let isPicture = format == .text && !isTable
         let snapshot = try await remote.adding(addresses, for: .reading).snapshot(
             of: panel, size: size ?? ConsoleSession.snapshotSize, diagnoses: isPicture || panel == .diagnosis,
             withAllPages: isTable)
-        guard isTable, snapshot.isList else { return print(try written(snapshot)) }
+        guard isTable, snapshot.isList else { return print(try formatted(snapshot)) }
         snapshot.gap.map(Main.warn)
         print(snapshot.table.joined(separator: "\n"))
     }
 
-    private func written(_ snapshot: Snapshot) throws -> String {
+    private func formatted(_ snapshot: Snapshot) throws -> String {
         format == .text ? snapshot.text : try snapshot.json()
     }
 

@@ -48,7 +48,7 @@ final class StopSignals: @unchecked Sendable {
         // SIGHUP arrives when the terminal is closed.
         let signals = StopSignals([SIGTERM, SIGINT, SIGHUP])
         let work = Task(operation: work)
-        let watch = Task {
+        let signalWatcher = Task {
             guard let number = await signals.wait() else { return nil as Int32? }
             work.cancel()
             @Sendable func giveUp() {
@@ -58,7 +58,7 @@ final class StopSignals: @unchecked Sendable {
             Task {
                 // Only a further ctrl-c cuts the cleanup short, because programs such as timeout(1) send their signal
                 // twice.
-                while let next = await signals.wait() { if next == SIGINT { giveUp() } }
+                while let nextSignal = await signals.wait() { if nextSignal == SIGINT { giveUp() } }
             }
             Task {
                 try await Task.sleep(for: .seconds(1))
@@ -70,7 +70,7 @@ final class StopSignals: @unchecked Sendable {
         }
         let result = await work.result
         signals.cancel()
-        if let number = await watch.value { throw Interrupted(signal: number) }
+        if let number = await signalWatcher.value { throw Interrupted(signal: number) }
         return try result.get()
     }
 

@@ -36,9 +36,9 @@ struct WarrenCommand: AsyncParsableCommand {
             if children.isEmpty || word.hasPrefix("-") || word == "help" { return }
             if command == Self.self, BrokerAddress.isMeant(by: word) { return }
             guard let child = children.first(where: { $0.name == word }) else {
-                let known = children.map { $0.name } + (command == Self.self ? ["localhost", "help"] : [])
+                let validWords = children.map { $0.name } + (command == Self.self ? ["localhost", "help"] : [])
                 let advice =
-                    Spelling.didYouMean(word, among: known, prefix: path)
+                    Spelling.didYouMean(word, among: validWords, prefix: path)
                     ?? "'\(path)--help' lists them." + (command == Self.self ? " " + EndpointOptions.advice(word) : "")
                 throw Failure("there is no subcommand '\(word)'. \(advice)", .usage)
             }

@@ -12,7 +12,7 @@ package final class ClientChannel: @unchecked Sendable {
     let number: UInt16
     private let wire: ClientWire
     /// Callbacks of pending methods; the broker replies in the order of the methods.
-    private var waiting = CircularBuffer<Reply>()
+    private var pendingReplies = CircularBuffer<Reply>()
     private var endReason: ClientError?
     private var content: PartialContent?
     /// The encoded exchange and routing key of the message being received. This buffer and `header` are reused.
@@ -126,7 +126,7 @@ package final class ClientChannel: @unchecked Sendable {
         eventLoop.assertInEventLoop()
         if let endReason { return reply(.failure(endReason)) }
         if wire.isOver { return reply(.failure(.disconnected)) }
-        waiting.append(reply)
+        pendingReplies.append(reply)
         wire.send(method, on: number)
     }
 
@@ -196,14 +196,14 @@ package final class ClientChannel: @unchecked Sendable {
         eventLoop.assertInEventLoop()
         switch frame.type {
         case .method:
+            // A method frame starts with the IDs of the class and the method (2 bytes each).
             let id = frame.payload.count >= 4 ? UInt32(bigEndian: frame.payload.loadUnaligned(as: UInt32.self)) : 0
             // `basic.deliver`, `basic.return` and `basic.get-ok` are read by hand: their routing key need not be UTF-8.
             if id == BasicDeliver.id.rawValue {
                 receiveDeliver(frame.payload)
             } else if id == BasicReturn.id.rawValue {
                 receiveReturn(frame.payload)
-            } else if let method = try? id == BasicGetOK.id.rawValue ? readGetOK(frame.payload) : .decode(frame.payload)
-            {
+            } else if let method = try? decodeMethod(frame.payload, id: id) {
                 receive(method)
             } else {
                 wire.end(.protocolViolation("a method that cannot be read"))
@@ -223,8 +223,14 @@ package final class ClientChannel: @unchecked Sendable {
         }
     }
 
+    private func decodeMethod(_ payload: UnsafeRawBufferPointer, id: UInt32) throws -> Method {
+        if id == BasicGetOK.id.rawValue { return try readGetOK(payload) }
+        return try .decode(payload)
+    }
+
     private func readGetOK(_ payload: UnsafeRawBufferPointer) throws(WireError) -> Method {
         var reader = WireReader(payload)
+        // Skip the class and the method.
         _ = try reader.readUInt32()
         let tag = try reader.readUInt64()
         let isRedelivered = try reader.readUInt8() != 0
@@ -243,6 +249,7 @@ package final class ClientChannel: @unchecked Sendable {
     private func receiveDeliver(_ payload: UnsafeRawBufferPointer) {
         var reader = WireReader(payload)
         do throws(WireError) {
+            // Skip the class and the method, and then the consumer tag.
             _ = try reader.readUInt32()
             _ = try reader.readShortBytes()
             let tag = try reader.readUInt64()
@@ -285,8 +292,8 @@ package final class ClientChannel: @unchecked Sendable {
         let bytesToKeep = max(0, keptBodyBytes - (content?.body.count ?? 0))
         content?.body.append(contentsOf: UnsafeRawBufferPointer(rebasing: payload.prefix(bytesToKeep)))
         content?.received += UInt64(payload.count)
-        guard let whole = content, whole.received >= expected else { return }
-        whole.body.withUnsafeBytes { deliver($0) }
+        guard let completeContent = content, completeContent.received >= expected else { return }
+        completeContent.body.withUnsafeBytes { deliver($0) }
     }
 
     @inline(__always)
@@ -316,10 +323,10 @@ package final class ClientChannel: @unchecked Sendable {
         case .basicCancel(let cancel): onCancel?(cancel.consumerTag)
         case .channelCloseOK:
             wire.channels[number] = nil
-            waiting.popFirst()?(.success(method))
+            pendingReplies.popFirst()?(.success(method))
             end(.disconnected)
         default:
-            waiting.popFirst()?(.success(method))
+            pendingReplies.popFirst()?(.success(method))
         }
     }
 
@@ -332,7 +339,7 @@ package final class ClientChannel: @unchecked Sendable {
         eventLoop.assertInEventLoop()
         guard endReason == nil else { return }
         endReason = error
-        while let reply = waiting.popFirst() { reply(.failure(error)) }
+        while let reply = pendingReplies.popFirst() { reply(.failure(error)) }
         onEnd?(error)
     }
 }

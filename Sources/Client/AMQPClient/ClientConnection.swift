@@ -34,9 +34,9 @@ package final class ClientConnection: Sendable {
         greeting: ClientGreeting = ClientGreeting()
     ) async throws(ClientError) -> ClientConnection {
         if let reason = uri.hooks?.obstacle() { throw .unreachable("\(uri): \(reason)") }
-        var current = uri
-        if let token = await uri.hooks?.token?() { current.password = token }
-        let uri = current
+        var uriWithToken = uri
+        if let token = await uri.hooks?.token?() { uriWithToken.password = token }
+        let uri = uriWithToken
         let loop = (group ?? MultiThreadedEventLoopGroup.singleton).next()
         // Create a handler and discard it, so that unreadable TLS files throw before a socket is opened.
         if let tls = uri.tls { _ = try tls.handler(host: uri.host, isProxied: uri.proxy != nil) }
@@ -89,15 +89,15 @@ package final class ClientConnection: Sendable {
     /// Sends each new token to the broker until the connection ends. RabbitMQ closes a connection whose token has
     /// expired, and counts that as a failed delivery of every message that the connection holds (RabbitMQ, "OAuth 2.0":
     /// token expiration).
-    private func renew(_ first: String, with token: @escaping @Sendable () async -> String?) {
+    private func renew(_ initialToken: String, with token: @escaping @Sendable () async -> String?) {
         let renewal = Task { [wire] in
-            var sent = first
+            var lastSentToken = initialToken
             while true {
                 try await Task.sleep(for: Self.tokenCheckInterval)
-                guard let new = await token(), new != sent else { continue }
-                sent = new
+                guard let newToken = await token(), newToken != lastSentToken else { continue }
+                lastSentToken = newToken
                 wire.eventLoop.execute {
-                    wire.send(ConnectionUpdateSecret(newSecret: Array(new.utf8), reason: "token refresh"), on: 0)
+                    wire.send(ConnectionUpdateSecret(newSecret: Array(newToken.utf8), reason: "token refresh"), on: 0)
                 }
             }
         }
@@ -116,10 +116,10 @@ package final class ClientConnection: Sendable {
     package func close() async {
         await onLoop { [wire] in wire.close() }
         // During a memory alarm, RabbitMQ does not read from connections that publish, so it may never answer.
-        let limit = eventLoop.scheduleTask(in: Self.closePatience) { [channel] in channel.close(promise: nil) }
+        let closeTimer = eventLoop.scheduleTask(in: Self.closePatience) { [channel] in channel.close(promise: nil) }
         // The connection is being closed anyway, so its errors do not matter.
         _ = try? await channel.closeFuture.get()
-        limit.cancel()
+        closeTimer.cancel()
     }
 
     /// How long the broker may take to answer `connection.close`.

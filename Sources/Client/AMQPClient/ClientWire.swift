@@ -123,14 +123,15 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
         guard heartbeatSeconds > 0 else { return }
         heardAt = .now()
         checkedAt = heardAt
-        let half = TimeAmount.milliseconds(Int64(heartbeatSeconds) * 500)
-        heartbeatTimer = eventLoop.scheduleRepeatedTask(initialDelay: half, delay: half) { [self] _ in
+        let halfInterval = TimeAmount.milliseconds(Int64(heartbeatSeconds) * 500)
+        heartbeatTimer = eventLoop.scheduleRepeatedTask(initialDelay: halfInterval, delay: halfInterval) { [self] _ in
             let now = NIODeadline.now()
             // If this event loop itself was stalled, received bytes may still be unread.
-            if now - checkedAt > half * 2 || !isReading { heardAt = now }
+            let wasStalled = now - checkedAt > halfInterval * 2
+            if wasStalled || !isReading { heardAt = now }
             checkedAt = now
             // Four half intervals are the two heartbeat intervals that the broker may be silent.
-            if now - heardAt > half * 4 { return end(.unreachable("\(uri): missed heartbeats")) }
+            if now - heardAt > halfInterval * 4 { return end(.unreachable("\(uri): missed heartbeats")) }
             if !hasSent {
                 outbound.writeHeartbeat()
                 flush()
@@ -151,23 +152,23 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
             bytes = buffered
         }
         var failure: ClientError?
-        let used = bytes.withUnsafeReadableBytes { received -> Int in
-            var used = 0
-            while used < received.count {
+        let parsedByteCount = bytes.withUnsafeReadableBytes { received -> Int in
+            var parsedByteCount = 0
+            while parsedByteCount < received.count {
                 do throws(FrameError) {
-                    let unparsed = UnsafeRawBufferPointer(rebasing: received[used...])
+                    let unparsed = UnsafeRawBufferPointer(rebasing: received[parsedByteCount...])
                     guard let frame = try FrameParser.next(unparsed, maxFrameSize: Self.maxFrameSize) else { break }
                     receive(frame)
-                    used += frame.byteCount
+                    parsedByteCount += frame.byteCount
                 } catch {
                     failure = .protocolViolation("something that is not a frame")
                     return received.count
                 }
             }
-            return used
+            return parsedByteCount
         }
         if let failure { return end(failure) }
-        bytes.moveReaderIndex(forwardBy: used)
+        bytes.moveReaderIndex(forwardBy: parsedByteCount)
         if bytes.readableBytes > 0 { rest = bytes }
     }
 
@@ -212,6 +213,7 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
             ]
             var properties: FieldTable = ["product": .string("Warren"), "capabilities": .table(capabilities)]
             if let name = greeting.connectionName { properties["connection_name"] = .string(name) }
+            // SASL PLAIN puts a zero byte before the user and before the password (RFC 4616 §2).
             let plainResponse: [UInt8] = [0] + Array(uri.user.utf8) + [0] + Array(uri.password.utf8)
             send(
                 ConnectionStartOK(

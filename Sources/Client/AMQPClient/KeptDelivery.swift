@@ -23,6 +23,7 @@ package struct KeptDelivery: Sendable {
         isRedelivered = false
         self.header = header
         self.body = body
+        // Encode each as an AMQP short string: one byte for the length, then the bytes.
         address = [Array(exchange.utf8), routingKey].flatMap { [UInt8(clamping: $0.count)] + $0.prefix(255) }
     }
 

@@ -35,6 +35,7 @@ package struct PublishTemplate: Sendable {
         _ body: UnsafeRawBufferPointer, channel: UInt16, frameMax: UInt32, into writer: inout WireWriter
     ) {
         header.withUnsafeBytes { header in
+            // The properties follow the body size, which takes 8 bytes.
             let properties = UnsafeRawBufferPointer(rebasing: header[(Self.bodySizeOffset + 8)...])
             write(body, properties: properties, channel: channel, frameMax: frameMax, into: &writer)
         }
@@ -55,10 +56,10 @@ package struct PublishTemplate: Sendable {
                 writer.write(properties)
             }
         }
-        let largest = Int(frameMax) - FrameHeader.overhead
+        let maxPayloadSize = Int(frameMax) - FrameHeader.overhead
         var offset = 0
         while offset < body.count {
-            let end = min(offset + largest, body.count)
+            let end = min(offset + maxPayloadSize, body.count)
             writer.writeFrame(.body, channel: channel) {
                 $0.write(UnsafeRawBufferPointer(rebasing: body[offset..<end]))
             }

@@ -43,14 +43,16 @@ extension AMQPURI.TLS {
         }
     }
 
-    private func certificates(in file: String, _ what: String) throws(ClientError) -> [NIOSSLCertificate] {
-        let found = try read(file, what) { try NIOSSLCertificate.fromPEMFile(file) }
-        guard !found.isEmpty else { throw .badTLS("\(what) \(file) contains no certificate") }
-        return found
+    private func certificates(in file: String, _ parameter: String) throws(ClientError) -> [NIOSSLCertificate] {
+        let parsedCertificates = try read(file, parameter) { try NIOSSLCertificate.fromPEMFile(file) }
+        guard !parsedCertificates.isEmpty else { throw .badTLS("\(parameter) \(file) contains no certificate") }
+        return parsedCertificates
     }
 
-    private func read<Value>(_ file: String, _ what: String, _ work: () throws -> Value) throws(ClientError) -> Value {
-        do { return try work() } catch { throw .badTLS("\(what) \(file) cannot be read as PEM: \(error)") }
+    private func read<Value>(_ file: String, _ parameter: String, _ work: () throws -> Value) throws(ClientError)
+        -> Value
+    {
+        do { return try work() } catch { throw .badTLS("\(parameter) \(file) cannot be read as PEM: \(error)") }
     }
 }
 

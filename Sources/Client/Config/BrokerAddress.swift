@@ -49,9 +49,9 @@ extension BrokerAddress {
     package init(_ text: String, allowsInsecure: Bool) throws(Invalid) {
         let pieces = text.split(separator: "://", maxSplits: 1, omittingEmptySubsequences: false)
         let scheme = pieces.count == 2 ? pieces[0].lowercased() : nil
-        let rest = pieces.last ?? ""
+        let afterScheme = pieces.last ?? ""
         if scheme == "amqp" || scheme == "amqps" {
-            let host = Self.withoutLogin(rest).prefix { !"/?#".contains($0) }.replacing(/:[0-9]*$/, with: "")
+            let host = Self.withoutLogin(afterScheme).prefix { !"/?#".contains($0) }.replacing(/:[0-9]*$/, with: "")
             throw Invalid(
                 description: "this is an AMQP address, and Warren needs the management API; "
                     + "try \(host):\(scheme == "amqp" ? Self.httpPort : Self.httpsPort)")
@@ -59,9 +59,9 @@ extension BrokerAddress {
         guard scheme == nil || scheme == "http" || scheme == "https" else {
             throw Invalid(description: "a management address starts with https://, http:// or a host name")
         }
-        let authority = rest.prefix { !"/?#".contains($0) }
+        let authority = afterScheme.prefix { !"/?#".contains($0) }
         guard scheme == nil else {
-            guard !rest.dropFirst(authority.count).contains("@") else {
+            guard !afterScheme.dropFirst(authority.count).contains("@") else {
                 throw Invalid(description: "the login in this URL cannot be read; leave it out, and use --user")
             }
             // Called only to throw if the host or the port is invalid.
@@ -87,12 +87,13 @@ extension BrokerAddress {
                     + "try \(host):\(port + Self.managementPortOffset)"
             )
         }
-        let plain = ["http://\(host):\(port ?? Self.httpPort)"]
-        let encrypted = (port.map { [$0] } ?? [Self.httpsPort, 443]).map { "https://\(host):\($0)" }
+        let httpURLs = ["http://\(host):\(port ?? Self.httpPort)"]
+        let httpsPorts = port.map { [$0] } ?? [Self.httpsPort, 443]
+        let httpsURLs = httpsPorts.map { "https://\(host):\($0)" }
         let isLoopback = HostName(host).isLoopback
-        let remoteURLs = allowsInsecure ? encrypted + plain : encrypted
+        let remoteURLs = allowsInsecure ? httpsURLs + httpURLs : httpsURLs
         self.init(
-            urls: isLoopback ? plain + encrypted.prefix(1) : remoteURLs,
+            urls: isLoopback ? httpURLs + httpsURLs.prefix(1) : remoteURLs,
             name: String(authority), isWhole: false, lacksPlainHTTP: !isLoopback && !allowsInsecure)
     }
 
@@ -104,9 +105,9 @@ extension BrokerAddress {
 
     /// Picks from ``urls`` the one whose scheme and port best match `other`, the working URL of another cluster node.
     package func url(like other: String) -> String {
-        let working = URLComponents(string: other)
-        let sameScheme = urls.filter { URLComponents(string: $0)?.scheme == working?.scheme }
-        return sameScheme.first { URLComponents(string: $0)?.port == working?.port } ?? sameScheme.first ?? urls[0]
+        let workingURL = URLComponents(string: other)
+        let sameScheme = urls.filter { URLComponents(string: $0)?.scheme == workingURL?.scheme }
+        return sameScheme.first { URLComponents(string: $0)?.port == workingURL?.port } ?? sameScheme.first ?? urls[0]
     }
 
     private static func withoutLogin(_ text: Substring) -> Substring {
@@ -116,7 +117,8 @@ extension BrokerAddress {
     /// Splits an authority into host and port (RFC 3986 §3.2). An IPv6 address keeps its brackets.
     private static func split(_ authority: Substring) throws(Invalid) -> (host: Substring, port: Int?) {
         var host = authority.prefix { $0 != ":" }
-        if authority.hasPrefix("[") || authority.count(where: { $0 == ":" }) > 1 {
+        let looksLikeIPv6 = authority.hasPrefix("[") || authority.count(where: { $0 == ":" }) > 1
+        if looksLikeIPv6 {
             host = authority.firstIndex(of: "]").map { authority[...$0] } ?? ""
             var addressBytes = in6_addr()
             guard host.hasPrefix("["), inet_pton(AF_INET6, String(host.dropFirst().dropLast()), &addressBytes) == 1

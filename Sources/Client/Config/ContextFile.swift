@@ -57,13 +57,13 @@ package struct ContextFile: Sendable {
     package static func load(path: String?, environment: [String: String]) throws(FileError) -> ContextFile {
         guard let file = path.map({ URL(filePath: $0) }) ?? YAMLFile.folder(environment)?.appending(path: "config.yaml")
         else { return ContextFile(contexts: [], file: "config.yaml") }
-        let place = file.path(percentEncoded: false)
-        if path == nil, !FileManager.default.fileExists(atPath: place) {
-            return ContextFile(contexts: [], file: place)
+        let filePath = file.path(percentEncoded: false)
+        if path == nil, !FileManager.default.fileExists(atPath: filePath) {
+            return ContextFile(contexts: [], file: filePath)
         }
         let text = try YAMLFile.text(of: file)
         // If the mode is unknown, treat the file as readable by others.
-        let mode = try? FileManager.default.attributesOfItem(atPath: place)[.posixPermissions] as? Int
+        let mode = try? FileManager.default.attributesOfItem(atPath: filePath)[.posixPermissions] as? Int
         return try parse(text, file: file, mode: mode ?? 0o777, home: environment["HOME"])
     }
 
@@ -96,7 +96,7 @@ package struct ContextFile: Sendable {
         for case .environment(let name)? in contexts.flatMap({ [$0.password, $0.token] }) {
             notify.secretVariables.insert(name)
         }
-        for place in contexts.indices { contexts[place].secretVariables = notify.secretVariables }
+        for index in contexts.indices { contexts[index].secretVariables = notify.secretVariables }
         return ContextFile(contexts: contexts, notify: notify, file: yaml.name)
     }
 
@@ -191,21 +191,23 @@ private struct ContextReader {
 
     /// Refuses fields that contradict each other.
     private func checkLogin() throws(FileError) {
-        let named = Self.secretFields.filter { given[$0] != nil }
-        if named.count > 1, let node = given[named[0]] {
-            throw yaml.error(node, "\(path).\(named[0])", "only one of \(named.joined(separator: ", ")) is allowed")
+        let givenSecrets = Self.secretFields.filter { given[$0] != nil }
+        if givenSecrets.count > 1, let node = given[givenSecrets[0]] {
+            throw yaml.error(
+                node, "\(path).\(givenSecrets[0])", "only one of \(givenSecrets.joined(separator: ", ")) is allowed")
         }
-        if named.first?.hasPrefix("token") == true, let node = given["user"] {
+        if givenSecrets.first?.hasPrefix("token") == true, let node = given["user"] {
             throw yaml.error(node, path + ".user", "leave it out: the broker takes the user from the token")
         }
-        for (field, other) in [("certfile", "keyfile"), ("keyfile", "certfile")] where given[other] == nil {
-            if let node = given[field] { throw yaml.error(node, "\(path).\(field)", "\(other) is missing") }
+        for (field, requiredField) in [("certfile", "keyfile"), ("keyfile", "certfile")]
+        where given[requiredField] == nil {
+            if let node = given[field] { throw yaml.error(node, "\(path).\(field)", "\(requiredField) is missing") }
         }
     }
 
     private func urls(_ context: Node) throws(FileError) -> [String] {
-        if let second = given["urls"], given["url"] != nil {
-            throw yaml.error(second, path + ".urls", "give 'url' or 'urls', not both")
+        if let urlsNode = given["urls"], given["url"] != nil {
+            throw yaml.error(urlsNode, path + ".urls", "give 'url' or 'urls', not both")
         }
         let field = given["urls"] == nil ? "url" : "urls"
         guard let node = given[field] else {
@@ -266,7 +268,8 @@ private struct ContextReader {
 
     /// Refuses a field with a password in a file that others may read.
     private func checkPrivate(_ mode: Int, _ field: String, otherwise advice: String) throws(FileError) {
-        guard mode & 0o077 != 0, let node = given[field] else { return }
+        let isOpenToOthers = mode & 0o077 != 0
+        guard isOpenToOthers, let node = given[field] else { return }
         let octal = String(mode & 0o777, radix: 8)
         throw yaml.error(
             node, "\(path).\(field)", "other users can read this file (mode \(octal)); make it 600, or \(advice)")

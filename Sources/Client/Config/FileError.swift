@@ -21,8 +21,10 @@ package struct FileError: Error, Hashable, Sendable, CustomStringConvertible {
     /// A text without control characters. The reason comes first, because the end may be cut:
     /// `purge: there is no key 'x1' (keys.yaml:7)`.
     package var description: String {
-        let place = file.map { " (\($0)" + (line.map { ":\($0)" } ?? "") + ")" } ?? ""
-        return ((field.map { "\($0): " } ?? "") + reason + place).withoutControls
+        let lineSuffix = line.map { ":\($0)" } ?? ""
+        let location = file.map { " (\($0)" + lineSuffix + ")" } ?? ""
+        let fieldPrefix = field.map { "\($0): " } ?? ""
+        return (fieldPrefix + reason + location).withoutControls
     }
 }
 

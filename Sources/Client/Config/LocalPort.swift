@@ -12,17 +12,17 @@ struct LocalPort: Hashable, Sendable, CustomStringConvertible {
     var isOpen: Bool {
         var hints = addrinfo()
         hints.ai_protocol = Int32(IPPROTO_TCP)
-        var found: UnsafeMutablePointer<addrinfo>?
-        guard getaddrinfo(host.text, String(number), &hints, &found) == 0, let found else { return false }
-        defer { freeaddrinfo(found) }
-        return sequence(first: found.pointee) { $0.ai_next?.pointee }.contains { address in
+        var addressList: UnsafeMutablePointer<addrinfo>?
+        guard getaddrinfo(host.text, String(number), &hints, &addressList) == 0, let addressList else { return false }
+        defer { freeaddrinfo(addressList) }
+        return sequence(first: addressList.pointee) { $0.ai_next?.pointee }.contains { address in
             let descriptor = socket(address.ai_family, address.ai_socktype, address.ai_protocol)
             guard descriptor >= 0 else { return false }
             defer { close(descriptor) }
             // On loopback, connecting blocks only if the listener's backlog is full, so a timeout means that the port
             // is open.
-            var limit = timeval(tv_sec: 1, tv_usec: 0)
-            setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
+            var timeout = timeval(tv_sec: 1, tv_usec: 0)
+            setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &timeout, socklen_t(MemoryLayout<timeval>.size))
             return connect(descriptor, address.ai_addr, address.ai_addrlen) == 0 || errno == EINPROGRESS
         }
     }

@@ -6,7 +6,7 @@ package enum LoginPrompt {
     package static var isAvailable: Bool { isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1 }
 
     /// The settings of the terminal before the echo was switched off, for the signal handler.
-    private nonisolated(unsafe) static var original = termios()
+    private nonisolated(unsafe) static var originalSettings = termios()
 
     /// Asks for the password, and first for the user unless `user` names one. Returns nil for ctrl-d, and if the echo
     /// cannot be switched off.
@@ -23,7 +23,8 @@ package enum LoginPrompt {
             guard let typed = line(after: "User at \(place): ") else { return nil }
             user = typed.trimmingCharacters(in: .whitespaces)
         }
-        return withoutEcho { line(after: "Password for \(user) at \(place): ") }.map { Login(user: user, password: $0) }
+        let password = withoutEcho { line(after: "Password for \(user) at \(place): ") }
+        return password.map { Login(user: user, password: $0) }
     }
 
     /// Prints the question and reads a line. It reads byte by byte, because buffering would consume later keystrokes
@@ -45,26 +46,27 @@ package enum LoginPrompt {
     }
 
     private static func withoutEcho(_ read: () -> String?) -> String? {
-        guard tcgetattr(STDIN_FILENO, &original) == 0 else { return nil }
+        guard tcgetattr(STDIN_FILENO, &originalSettings) == 0 else { return nil }
         // A signal that ends the program must not leave the shell without echo.
         let previousHandlers = [SIGINT, SIGTERM, SIGHUP, SIGQUIT].map { number in
             let handler = signal(number) { number in
-                tcsetattr(STDIN_FILENO, TCSAFLUSH, &LoginPrompt.original)
+                tcsetattr(STDIN_FILENO, TCSAFLUSH, &LoginPrompt.originalSettings)
                 signal(number, SIG_DFL)
                 raise(number)
             }
             return (number, handler)
         }
         defer {
-            tcsetattr(STDIN_FILENO, TCSANOW, &original)
+            tcsetattr(STDIN_FILENO, TCSANOW, &originalSettings)
             for (number, handler) in previousHandlers { signal(number, handler) }
         }
-        var silent = original
-        silent.c_lflag = silent.c_lflag & ~tcflag_t(ECHO) | tcflag_t(ECHONL)
+        var silentSettings = originalSettings
+        // Echo only the line break that ends the password.
+        silentSettings.c_lflag = silentSettings.c_lflag & ~tcflag_t(ECHO) | tcflag_t(ECHONL)
         // Disable ctrl-z, because after `fg` the shell would have switched the echo on again.
         let noKey = UInt8(truncatingIfNeeded: fpathconf(STDIN_FILENO, Int32(_PC_VDISABLE)))
-        withUnsafeMutableBytes(of: &silent.c_cc) { $0[Int(VSUSP)] = noKey }
+        withUnsafeMutableBytes(of: &silentSettings.c_cc) { $0[Int(VSUSP)] = noKey }
         // `TCSAFLUSH` discards input that was typed ahead, because that input has already been echoed.
-        return tcsetattr(STDIN_FILENO, TCSAFLUSH, &silent) == 0 ? read() : nil
+        return tcsetattr(STDIN_FILENO, TCSAFLUSH, &silentSettings) == 0 ? read() : nil
     }
 }

@@ -30,15 +30,16 @@ package struct NewContext: Hashable, Sendable {
     ///
     /// - Throws: If the file has an error or a context of this name, or cannot be written.
     package func save(environment: [String: String]) throws(FileError) -> String {
-        guard let named = YAMLFile.folder(environment)?.appending(path: "config.yaml") else {
+        guard let configFile = YAMLFile.folder(environment)?.appending(path: "config.yaml") else {
             throw FileError(reason: "there is no directory for config.yaml; set HOME")
         }
         // Follow symbolic links, so that a link into a dotfiles repository is not replaced by a regular file.
-        let file = named.resolvingSymlinksInPath()
+        let file = configFile.resolvingSymlinksInPath()
         let path = file.path(percentEncoded: false)
         let mode = (try? FileManager.default.attributesOfItem(atPath: path))?[.posixPermissions] as? Int
-        let text = try added(to: mode == nil ? "" : YAMLFile.text(of: file), file: file)
-        guard mode == nil || FileManager.default.isWritableFile(atPath: path) else {
+        let isNewFile = mode == nil
+        let text = try added(to: isNewFile ? "" : YAMLFile.text(of: file), file: file)
+        guard isNewFile || FileManager.default.isWritableFile(atPath: path) else {
             throw FileError(file: path, reason: "the file is read-only")
         }
         do {
@@ -46,7 +47,7 @@ package struct NewContext: Hashable, Sendable {
         } catch {
             throw FileError(file: path, reason: "the file cannot be written: \(error.systemReason)")
         }
-        return named.path(percentEncoded: false)
+        return configFile.path(percentEncoded: false)
     }
 
     /// Returns the text of a file with this context added. The result is parsed again, so an unusual layout causes an
@@ -56,11 +57,11 @@ package struct NewContext: Hashable, Sendable {
         guard !before.contexts.contains(where: { $0.name == name }) else {
             throw FileError(file: before.file, reason: "the context '\(name)' already exists; choose another name")
         }
-        let changed = inserted(into: text, root: try YAMLFile(text, name: before.file).root?.mapping)
-        guard let after = try? parse(changed, file), after.notify == before.notify,
+        let newText = inserted(into: text, root: try YAMLFile(text, name: before.file).root?.mapping)
+        guard let after = try? parse(newText, file), after.notify == before.notify,
             after.contexts.filter({ $0.name != name }) == before.contexts, after.contexts.count > before.contexts.count
         else { throw FileError(file: before.file, reason: "Warren cannot edit this layout; add the context by hand") }
-        return changed
+        return newText
     }
 
     private func parse(_ text: String, _ file: URL) throws(FileError) -> ContextFile {
@@ -69,35 +70,41 @@ package struct NewContext: Hashable, Sendable {
 
     private func inserted(into text: String, root: Node.Mapping?) -> String {
         let newline = text.contains("\r\n") ? "\r\n" : "\n"
-        var all = text.components(separatedBy: newline)
-        if all.last == "" { all.removeLast() }
+        var fileLines = text.components(separatedBy: newline)
+        if fileLines.last == "" { fileLines.removeLast() }
         let sections = root.map(Array.init) ?? []
+        // The parser counts lines and columns from 1.
         let margin = (sections.first?.key.mark?.column ?? 1) - 1
         guard let contextsIndex = sections.firstIndex(where: { $0.key.string == "contexts" }) else {
-            all += [String(repeating: " ", count: margin) + "contexts:"] + lines(indent: margin + 2)
-            return all.joined(separator: newline) + newline
+            fileLines += [String(repeating: " ", count: margin) + "contexts:"] + lines(indent: margin + 2)
+            return fileLines.joined(separator: newline) + newline
         }
-        let list = sections[contextsIndex].value
-        if let mark = list.mapping == nil ? nil : list.mark, all.indices.contains(mark.line - 1) {
+        let contextsNode = sections[contextsIndex].value
+        if let mark = contextsNode.mapping == nil ? nil : contextsNode.mark, fileLines.indices.contains(mark.line - 1) {
             // The contexts may be written as a flow mapping, in braces.
-            let line = all[mark.line - 1].unicodeScalars
+            let line = fileLines[mark.line - 1].unicodeScalars
             if line.dropFirst(mark.column - 1).first == "{" {
                 let entry = "\(Self.quoted(name)): {\(fields.joined(separator: ", "))}"
-                all[mark.line - 1] =
-                    String(line.prefix(mark.column)) + entry + (list.mapping?.isEmpty == true ? "" : ", ")
+                fileLines[mark.line - 1] =
+                    String(line.prefix(mark.column)) + entry + (contextsNode.mapping?.isEmpty == true ? "" : ", ")
                     + String(line.dropFirst(mark.column))
-                return all.joined(separator: newline) + newline
+                return fileLines.joined(separator: newline) + newline
             }
         }
         // Insert after the last context, but before blank lines and unindented comments, which belong to the next
         // section.
-        var end = min(all.count, sections.dropFirst(contextsIndex + 1).first?.key.mark.map { $0.line - 1 } ?? all.count)
-        while end > 0, all[end - 1].allSatisfy(\.isWhitespace) || all[end - 1].dropFirst(margin).hasPrefix("#") {
-            end -= 1
+        let nextSectionIndex = sections.dropFirst(contextsIndex + 1).first?.key.mark.map { $0.line - 1 }
+        var insertionIndex = min(fileLines.count, nextSectionIndex ?? fileLines.count)
+        while insertionIndex > 0 {
+            let previousLine = fileLines[insertionIndex - 1]
+            guard previousLine.allSatisfy(\.isWhitespace) || previousLine.dropFirst(margin).hasPrefix("#") else {
+                break
+            }
+            insertionIndex -= 1
         }
-        let indent = list.mapping?.first?.key.mark.map { $0.column - 1 } ?? margin + 2
-        all.insert(contentsOf: lines(indent: indent, step: max(1, indent - margin)), at: end)
-        return all.joined(separator: newline) + newline
+        let indent = contextsNode.mapping?.first?.key.mark.map { $0.column - 1 } ?? margin + 2
+        fileLines.insert(contentsOf: lines(indent: indent, step: max(1, indent - margin)), at: insertionIndex)
+        return fileLines.joined(separator: newline) + newline
     }
 
     private func lines(indent: Int, step: Int = 2) -> [String] {

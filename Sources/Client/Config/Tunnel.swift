@@ -40,7 +40,7 @@ package final class Tunnel: Sendable {
     private let ports: (awaited: [LocalPort], all: [LocalPort])
     private let listener = Mutex<(@Sendable (Event) -> Void)?>(nil)
     /// The last run of the command that opened the port.
-    private let current = Mutex<TunnelProcess?>(nil)
+    private let currentProcess = Mutex<TunnelProcess?>(nil)
 
     private init(_ context: Context) {
         command = TunnelProcess.command(for: context)
@@ -53,20 +53,23 @@ package final class Tunnel: Sendable {
     /// - Throws: If a port is taken, or the command ends or opens no port in time. The next call tries again.
     package static func open(_ context: Context) async throws(Failure) -> Tunnel? {
         guard !context.tunnelCommand.isEmpty else { return nil }
-        let opening = tunnels.withLock { tunnels in
+        let openingTask = tunnels.withLock { tunnels in
             let task = tunnels[context.name] ?? Task { await Tunnel(context).begin() }
             tunnels[context.name] = task
             return task
         }
-        let result = await opening.value
-        if case .failure = result { tunnels.withLock { if $0[context.name] == opening { $0[context.name] = nil } } }
+        let result = await openingTask.value
+        if case .failure = result {
+            // Forget the failed attempt, unless another caller has already started a new one.
+            tunnels.withLock { if $0[context.name] == openingTask { $0[context.name] = nil } }
+        }
         return try result.get()
     }
 
     /// Why nothing may be sent to the tunnel's ports now; nil while its command runs. Once the command has ended, any
     /// program may listen there, including a tunnel to another broker.
     @Sendable package func obstacle() -> String? {
-        current.withLock { $0?.hasEnded == false } ? nil : "its tunnel is down"
+        currentProcess.withLock { $0?.hasEnded == false } ? nil : "its tunnel is down"
     }
 
     /// Replaces the receiver of events.
@@ -84,14 +87,15 @@ package final class Tunnel: Sendable {
         }
     }
 
-    private func keepOpen(_ first: TunnelProcess) async {
-        var process = Optional(first)
+    private func keepOpen(_ firstProcess: TunnelProcess) async {
+        var process = Optional(firstProcess)
         var pause = Self.pauses.lowerBound
         while true {
-            if let running = process.take() {
-                let since = ContinuousClock.now
-                notify(.down("the tunnel command \(await running.end.value)"))
-                if .now - since > Self.pauses.upperBound { pause = Self.pauses.lowerBound }
+            if let runningProcess = process.take() {
+                let openedAt = ContinuousClock.now
+                notify(.down("the tunnel command \(await runningProcess.end.value)"))
+                // The tunnel was open for a long time, so start again with the shortest pause.
+                if .now - openedAt > Self.pauses.upperBound { pause = Self.pauses.lowerBound }
             }
             guard (try? await Task.sleep(for: pause)) != nil else { return }
             pause = min(pause * 2, Self.pauses.upperBound)
@@ -107,29 +111,29 @@ package final class Tunnel: Sendable {
     private func start() async throws(Failure) -> TunnelProcess {
         // If another program already listens on a port, it would receive the password, and the console would show its
         // data under this context's name.
-        if let taken = ports.all.first(where: \.isOpen) {
+        if let busyPort = ports.all.first(where: \.isOpen) {
             throw Failure(
-                description: "the tunnel's port \(taken) is in use; stop the program that listens there, or choose "
+                description: "the tunnel's port \(busyPort) is in use; stop the program that listens there, or choose "
                     + "another port in the context's address and tunnel_command")
         }
         let process = TunnelProcess(command)
         let deadline = ContinuousClock.now + Self.startLimit
-        let awaited = ports.awaited.map(\.description).joined(separator: " or ")
+        let portNames = ports.awaited.map(\.description).joined(separator: " or ")
         while !process.hasEnded {
             if ports.awaited.contains(where: \.isOpen) {
-                current.withLock { $0 = process }
+                currentProcess.withLock { $0 = process }
                 return process
             }
             guard .now < deadline, (try? await Task.sleep(for: Self.portCheckInterval)) != nil else {
                 process.kill()
                 throw Failure(
                     description:
-                        "the tunnel command has not opened \(awaited) in \(Self.startLimit.components.seconds) s, "
+                        "the tunnel command has not opened \(portNames) in \(Self.startLimit.components.seconds) s, "
                         + "so it \(await process.end.value); check that it forwards this port")
             }
         }
         throw Failure(
-            description: "the tunnel command \(await process.end.value); it must open \(awaited), keep running, and "
+            description: "the tunnel command \(await process.end.value); it must open \(portNames), keep running, and "
                 + "not prompt for input")
     }
 }
@@ -212,7 +216,8 @@ private final class TunnelProcess: Sendable {
             try await Task.sleep(for: outputTimeout)
             send.finish()
         }
-        let detail = await lastLine.first { _ in true }.flatMap { $0.isEmpty ? nil : " (\($0))" } ?? ""
+        let outputLine = await lastLine.first { _ in true }
+        let detail = outputLine.flatMap { $0.isEmpty ? nil : " (\($0))" } ?? ""
         switch result.terminationStatus {
         case .exited(let code): return "ended with status \(code)\(detail)"
         case .signaled(let number): return "was ended by signal \(number)\(detail)"
@@ -228,19 +233,19 @@ private final class TunnelProcess: Sendable {
     /// Returns the last line of the output. It keeps draining the pipe, so that the command never blocks on writing.
     private static func readLastLine(of pipe: FileDescriptor) -> String {
         defer { try? pipe.close() }
-        var kept = [UInt8]()
+        var outputTail = [UInt8]()
         var buffer = [UInt8](repeating: 0, count: maxOutputBytes)
         while let count = try? buffer.withUnsafeMutableBytes({ try pipe.read(into: $0) }), count > 0 {
-            kept = (kept + buffer[..<count]).suffix(maxOutputBytes)
+            outputTail = (outputTail + buffer[..<count]).suffix(maxOutputBytes)
         }
-        let line = String(decoding: kept, as: UTF8.self).split(whereSeparator: \.isNewline).last ?? ""
+        let line = String(decoding: outputTail, as: UTF8.self).split(whereSeparator: \.isNewline).last ?? ""
         return String(line.prefix(maxLineCharacters)).withoutControls.trimmingCharacters(in: .whitespaces)
     }
 
     /// Asks the commands to end, and kills those that still run after ``exitTimeout``.
     private static func endAll() {
-        let all = groups.withLock { $0 }
-        for group in all { Foundation.kill(-group, SIGTERM) }
+        let runningGroups = groups.withLock { $0 }
+        for group in runningGroups { Foundation.kill(-group, SIGTERM) }
         let deadline = ContinuousClock.now + exitTimeout
         while !groups.withLock({ $0.isEmpty }), .now < deadline { usleep(5000) }
         for group in groups.withLock({ $0 }) { Foundation.kill(-group, SIGKILL) }

@@ -72,14 +72,14 @@ package struct UserCommand: Sendable {
     ///
     /// - Throws: If the command cannot be started, fails, or exceeds the limit.
     package func run() async throws(Failure) -> [UInt8] {
-        let running = Task { try await execute() }
+        let execution = Task { try await execute() }
         let timer = Task {
             try await Task.sleep(for: limit)
-            running.cancel()
+            execution.cancel()
         }
-        let result = await running.result
+        let result = await execution.result
         timer.cancel()
-        if running.isCancelled { throw Failure(reason: "it did not finish within \(limitText)") }
+        if execution.isCancelled { throw Failure(reason: "it did not finish within \(limitText)") }
         switch result {
         case .success((.exited(0), let output)): return output
         // POSIX, Shell Command Language §2.8.2.
@@ -94,6 +94,7 @@ package struct UserCommand: Sendable {
     /// The time limit as text, such as "1.0s", "30s" or "2m".
     private var limitText: String {
         let seconds = limit / .seconds(1)
+        // The thresholds are the values that would be rounded up to 10.0 s and to 100 s.
         if seconds < 9.95 { return "\((seconds * 10).rounded() / 10)s" }
         return seconds < 99.5 ? "\(Int(seconds.rounded()))s" : "\(Int((seconds / 60).rounded()))m"
     }
@@ -109,9 +110,9 @@ package struct UserCommand: Sendable {
         // A command need not read its input. The write then fails, which must not end this program.
         if !input.isEmpty { signal(SIGPIPE, SIG_IGN) }
         let source: any InputProtocol = hasTerminal ? FileDescriptorInput.currentStandardInput : Input(text: input)
-        let shown: any OutputProtocol =
+        let uncapturedOutput: any OutputProtocol =
             hasTerminal ? FileDescriptorOutput.currentStandardOutput : DiscardedOutput.discarded
-        let output = isOutputKept ? BytesOutput.bytes(limit: YAMLFile.maxSize) : shown
+        let output = isOutputKept ? BytesOutput.bytes(limit: YAMLFile.maxSize) : uncapturedOutput
         let errors: any ErrorOutputProtocol =
             hasTerminal || showsErrors ? FileDescriptorOutput.currentStandardError : DiscardedOutput.discarded
         return try await execute(source, output, errors)

@@ -71,15 +71,15 @@ package struct YAMLFile {
     /// - Throws: If the node is not a mapping, or has a field that is not allowed.
     package func fields(of node: Node, at path: String?, allowed: [String]) throws(FileError) -> [String: Node] {
         let names = allowed.joined(separator: ", ")
-        var found: [String: Node] = [:]
+        var nodesByName: [String: Node] = [:]
         for field in try fields(of: node, at: path, expected: names) {
             guard allowed.contains(field.name) else {
-                let place = [path, field.name].compactMap { $0 }.joined(separator: ".")
-                throw error(field.key, place, "there is no such field; the fields are \(names)")
+                let fieldPath = [path, field.name].compactMap { $0 }.joined(separator: ".")
+                throw error(field.key, fieldPath, "there is no such field; the fields are \(names)")
             }
-            found[field.name] = field.value
+            nodesByName[field.name] = field.value
         }
-        return found
+        return nodesByName
     }
 
     /// The texts of a scalar or of a list of scalars; `nil` for any other node, or if a text is empty.

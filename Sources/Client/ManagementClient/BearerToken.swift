@@ -23,7 +23,7 @@ package actor BearerToken {
     private let fetch: Fetch
     private let now: @Sendable () -> Double
     private var fetching: Task<Result<String, EndpointError>, Never>?
-    private var last: (result: Result<String, EndpointError>, at: Double, dueAt: Double)?
+    private var lastFetch: (result: Result<String, EndpointError>, at: Double, dueAt: Double)?
 
     /// A token that is not fetched yet.
     package init(fetch: @escaping Fetch) { self.init(fetch: fetch) { Date().timeIntervalSince1970 } }
@@ -37,8 +37,10 @@ package actor BearerToken {
     /// The token to send.
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` if there is none.
     package func value() async throws(EndpointError) -> String {
-        if let last, now() < last.dueAt || (0..<Self.shortestPause).contains(now() - last.at) {
-            return try last.result.get()
+        if let lastFetch {
+            let isDue = now() >= lastFetch.dueAt
+            let wasJustFetched = (0..<Self.shortestPause).contains(now() - lastFetch.at)
+            if !isDue || wasJustFetched { return try lastFetch.result.get() }
         }
         let task = fetching ?? Task { await renew() }
         fetching = task
@@ -46,10 +48,11 @@ package actor BearerToken {
     }
 
     /// Fetches a replacement for a token that the broker has refused; nil if the source returns the same token.
-    func replacing(_ refused: String) async throws(EndpointError) -> String? {
-        if last?.result == .success(refused) { last?.dueAt = -.infinity }
+    func replacing(_ refusedToken: String) async throws(EndpointError) -> String? {
+        // Make the refused token due for renewal at once.
+        if lastFetch?.result == .success(refusedToken) { lastFetch?.dueAt = -.infinity }
         let token = try await value()
-        return token == refused ? nil : token
+        return token == refusedToken ? nil : token
     }
 
     private func renew() async -> Result<String, EndpointError> {
@@ -57,16 +60,18 @@ package actor BearerToken {
         var dueAt = -Double.infinity
         do {
             let token = try await fetch()
-            result = .failure(.notBegun("the login", reason: "the token must be printable ASCII without spaces"))
             // A line break in a token would end the HTTP header.
-            if !token.isEmpty, token.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) {
+            let isPrintableASCII = token.utf8.allSatisfy { (0x21...0x7E).contains($0) }
+            if !token.isEmpty, isPrintableASCII {
                 result = .success(token)
                 dueAt = (Self.expiry(of: token) ?? .infinity) - Self.margin
+            } else {
+                result = .failure(.notBegun("the login", reason: "the token must be printable ASCII without spaces"))
             }
         } catch {
             result = .failure(.notBegun("the login", reason: "\(error)"))
         }
-        last = (result, now(), dueAt)
+        lastFetch = (result, now(), dueAt)
         fetching = nil
         return result
     }
@@ -76,6 +81,7 @@ package actor BearerToken {
     private static func expiry(of token: String) -> Double? {
         struct Claims: Decodable { let exp: Double }
         let parts = token.split(separator: ".", omittingEmptySubsequences: false)
+        // The three parts are the header, the claims and the signature.
         guard parts.count == 3 else { return nil }
         // Base64 for URLs, without padding (RFC 7515 §2).
         let base64 = String(parts[1]).replacing("-", with: "+").replacing("_", with: "/")

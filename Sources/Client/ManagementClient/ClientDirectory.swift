@@ -26,21 +26,20 @@ actor ClientDirectory {
     /// Returns the cached names. Reloads them first if one of these connections is missing or the list is old.
     func names(for connections: [String], load: @escaping Load) async -> [String: ClientName] {
         let isOld = loadedAt.map { $0 + Self.lifetime < .now } ?? true
-        guard connections.contains(where: { isOld || names[$0] == nil }), !isLoading, notBefore <= .now else {
-            return names
-        }
+        let needsReload = connections.contains { isOld || names[$0] == nil }
+        guard needsReload, !isLoading, notBefore <= .now else { return names }
         isLoading = true
-        let (ended, end) = AsyncStream<Void>.makeStream()
+        let (timerStream, timerContinuation) = AsyncStream<Void>.makeStream()
         let timer = Task {
             try? await Task.sleep(for: Self.patience)
-            end.finish()
+            timerContinuation.finish()
         }
         Task {
             await refresh(load)
             timer.cancel()
         }
         // Wait until the timer expires, or until the finished reload cancels the timer.
-        for await _ in ended {}
+        for await _ in timerStream {}
         return names
     }
 

@@ -30,7 +30,7 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
     private var queuedAt = NIODeadline.now()
     private var sentAt: ContinuousClock.Instant?
     private var isOver = false
-    private var isRepeated = false
+    private var wasRetried = false
 
     init(
         _ request: HTTPClient.Request, client: HTTPClient, limits: RemoteLimits, sink: (@Sendable (ByteBuffer) -> Void)?
@@ -79,13 +79,13 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
         // The pool also reports `connectTimeout` when its wait ends just before this request's connection attempt
         // fails. Retry once to get the attempt's real error. A timeout that comes sooner belongs to another request's
         // attempt, and is final.
-        let isEarly =
+        let isPoolTimeout =
             clientError == .connectTimeout && NIODeadline.now() - queuedAt >= TimeAmount(limits.connectTimeout)
         // A server may close an idle connection just as a request is sent on it (RFC 9112 §9.3.1). Only a GET is
         // retried, because the broker may already have carried out any other request.
         let isUnanswered = request.method == .GET && reply == nil && Self.isClose(error)
-        if !isRepeated, isEarly || isUnanswered {
-            isRepeated = true
+        if !wasRetried, isPoolTimeout || isUnanswered {
+            wasRetried = true
             return send()
         }
         if error is TooLarge, !isSuccess {

@@ -149,8 +149,8 @@ extension HTTPTransport {
         parts.fragment = nil
         // Make port 80 explicit, because Warren reads an http address without a port as port 15672.
         if parts.scheme == "http", parts.port == nil { parts.port = 80 }
-        let place = (parts.string ?? "another address").prefix(RemoteLimits.maxReasonLength)
-        let base = place.hasSuffix(path) ? String(place.dropLast(path.count)) : "that address"
-        return "it redirects to \(place); use \(base) if that is correct"
+        let destination = (parts.string ?? "another address").prefix(RemoteLimits.maxReasonLength)
+        let base = destination.hasSuffix(path) ? String(destination.dropLast(path.count)) : "that address"
+        return "it redirects to \(destination); use \(base) if that is correct"
     }
 }

@@ -139,13 +139,13 @@ final class HTTPTransport: Sendable {
     /// That is safe, because the broker has not carried it out.
     private func authorizedExchange(_ request: Request) async throws(EndpointError) -> Reply {
         guard let token = credentials?.token else { return try await exchange(request, credentials?.authorization) }
-        let sent = try await token.value()
+        let sentToken = try await token.value()
         // RFC 6750 §2.1.
-        let reply = try await exchange(request, "Bearer " + sent)
+        let reply = try await exchange(request, "Bearer " + sentToken)
         guard reply.status == 401, failure(of: request, reply) == .unauthorized(address),
-            let other = try await token.replacing(sent)
+            let newToken = try await token.replacing(sentToken)
         else { return reply }
-        return try await exchange(request, "Bearer " + other)
+        return try await exchange(request, "Bearer " + newToken)
     }
 
     private func exchange(_ request: Request, _ authorization: String?) async throws(EndpointError) -> Reply {
@@ -177,8 +177,8 @@ final class HTTPTransport: Sendable {
         var headers: HTTPHeaders = ["User-Agent": "warren", "Accept-Encoding": "gzip"]
         if let authorization { headers.add(name: "Authorization", value: authorization) }
         for (name, value) in request.headers {
-            let line = value.unicodeScalars.map { $0.isASCII && $0.value >= 32 && $0.value != 127 ? $0 : " " }
-            headers.add(name: name, value: String(String.UnicodeScalarView(line)))
+            let printableScalars = value.unicodeScalars.map { (32..<127).contains($0.value) ? $0 : " " }
+            headers.add(name: name, value: String(String.UnicodeScalarView(printableScalars)))
         }
         if request.body != nil { headers.add(name: "Content-Type", value: "application/json") }
         return headers

@@ -200,7 +200,8 @@ extension QueuePageRequest {
     /// ASCII letters only (`rabbit_mgmt_util:match_value`), unless the filter is a regular expression that begins with
     /// `(*UTF)`.
     var readingLetters: QueuePageRequest {
-        if nameFilter.utf8.allSatisfy({ $0 < 0x80 }) { return self }
+        let isASCII = nameFilter.utf8.allSatisfy { $0 < 0x80 }
+        if isASCII { return self }
         var request = self
         // `\Q` and `\E` enclose literal text.
         let text = nameFilter.replacing(#"\E"#, with: #"\E\\E\Q"#)

@@ -61,10 +61,11 @@ extension RemoteEndpoint {
         let path = Self.path(between: binding)
         var key = binding.propertiesKey
         if key == nil {
-            let listed: [BindingInfo] = try await get(path, Self.title(binding), tag: "management")
-            key =
-                listed.first { $0.routingKey.exact == binding.routingKey.exact && $0.arguments == binding.arguments }?
-                .propertiesKey
+            let existingBindings: [BindingInfo] = try await get(path, Self.title(binding), tag: "management")
+            let match = existingBindings.first {
+                $0.routingKey.exact == binding.routingKey.exact && $0.arguments == binding.arguments
+            }
+            key = match?.propertiesKey
         }
         guard let key else { throw .notFound(Self.title(binding)) }
         try await send(

@@ -59,22 +59,24 @@ extension RemoteEndpoint: QueueCounting {
 
     /// Adds the queues of the missing nodes, so that a closed port or a crash hides no queue.
     private func completed(_ census: QueueCounts, vhost: String?) async throws(EndpointError) -> QueueCounts {
-        let nodes = census.answeringNodes
-        var others: [QueueCounts.Entry]
-        if let last = recent.withLock({ $0.others }), last.vhost.exact == vhost.exact, last.beside == nodes,
-            .now - last.at < QueueCounts.missingNodesInterval
+        let answeringNodes = census.answeringNodes
+        var missingEntries: [QueueCounts.Entry]
+        if let cache = recent.withLock({ $0.others }), cache.vhost.exact == vhost.exact, cache.beside == answeringNodes,
+            .now - cache.at < QueueCounts.missingNodesInterval
         {
-            others = last.entries
+            missingEntries = cache.entries
         } else {
-            others = try await listCounts(vhost: vhost).filter { entry in !nodes.contains { $0 == entry.node } }
-            recent.withLock { $0.others = (others, vhost, nodes, .now) }
+            missingEntries = try await listCounts(vhost: vhost).filter { entry in
+                !answeringNodes.contains { $0 == entry.node }
+            }
+            recent.withLock { $0.others = (missingEntries, vhost, answeringNodes, .now) }
         }
         var census = census
-        let counted = Set(census.entries.lazy.filter { $0.node != nil }.map(\.id))
-        others.removeAll { counted.contains($0.id) }
-        let listed = Set(others.map(\.id))
-        census.entries.removeAll { listed.contains($0.id) }
-        census.entries += others
+        let countedIDs = Set(census.entries.lazy.filter { $0.node != nil }.map(\.id))
+        missingEntries.removeAll { countedIDs.contains($0.id) }
+        let missingIDs = Set(missingEntries.map(\.id))
+        census.entries.removeAll { missingIDs.contains($0.id) }
+        census.entries += missingEntries
         return census
     }
 
@@ -82,26 +84,31 @@ extension RemoteEndpoint: QueueCounting {
         vhost: String?, _ capabilities: EndpointCapabilities
     ) async throws(EndpointError) -> Result<QueueCounts, MetricsScraper.Failure> {
         if scraper.addresses.isOff { return .failure(.init(reason: "metrics are switched off")) }
-        let (last, listed) = recent.withLock { ($0.overview, $0.vhosts) }
-        let overview = if let last { last } else { try await self.overview() }
-        let all = if let listed, .now - listed.at < Self.vhostsLifetime { listed.list } else { try await vhosts() }
+        let (cachedOverview, cachedVhosts) = recent.withLock { ($0.overview, $0.vhosts) }
+        let overview = if let cachedOverview { cachedOverview } else { try await self.overview() }
+        let allVhosts =
+            if let cachedVhosts, .now - cachedVhosts.at < Self.vhostsLifetime { cachedVhosts.list } else {
+                try await vhosts()
+            }
         // A user with the `monitoring` tag sees all vhosts. If there is more than one page of them, `vhosts()` cannot
         // tell which ones the user has no permission for.
-        if all.count > EndpointCapabilities.largestPage, let user = capabilities.user, user.has(.monitoring),
+        if allVhosts.count > EndpointCapabilities.largestPage, let user = capabilities.user, user.has(.monitoring),
             !user.has(.administrator)
         {
             return .failure(.init(reason: "there are too many vhosts to check the user's permissions"))
         }
-        let requested = all.filter { vhost == nil || $0.name.exact == vhost.exact }
-        let open = Set(requested.filter { !$0.isClosed }.map(\.name.exact))
-        guard !open.isEmpty else { return .failure(.init(reason: "the user has no permission in this vhost")) }
+        let requestedVhosts = allVhosts.filter { vhost == nil || $0.name.exact == vhost.exact }
+        let permittedVhosts = Set(requestedVhosts.filter { !$0.isClosed }.map(\.name.exact))
+        guard !permittedVhosts.isEmpty else {
+            return .failure(.init(reason: "the user has no permission in this vhost"))
+        }
         do throws(MetricsScraper.Failure) {
             guard capabilities.product == .lavinMQ, scraper.addresses.named.isEmpty else {
-                return .success(try await scraper.census(overview, vhosts: open, only: vhost))
+                return .success(try await scraper.census(overview, vhosts: permittedVhosts, only: vhost))
             }
             // LavinMQ does not list its metrics port, and serves the same metrics on the management port.
             let reading = try await MetricsScraper.read(
-                transport, with: MetricsReader(vhosts: open), only: vhost, node: overview.node)
+                transport, with: MetricsReader(vhosts: permittedVhosts), only: vhost, node: overview.node)
             return .success(QueueCounts([reading]))
         } catch {
             return .failure(error)

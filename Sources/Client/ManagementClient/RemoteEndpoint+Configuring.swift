@@ -11,13 +11,13 @@ extension RemoteEndpoint: Configuring {
     ) async throws(EndpointError) -> [Setting] {
         // Throws `notFound` if the vhost does not exist.
         if let vhost { _ = try await metadata(of: vhost) }
-        var found: [Setting] = []
+        var allSettings: [Setting] = []
         // The list of users also contains their limits, so request it only once if both kinds are wanted.
         for kind in Setting.Kind.allCases where kinds.contains(kind) {
             if kind == .userLimit, kinds.contains(.user) { continue }
-            found += try await everySetting(kind)
+            allSettings += try await everySetting(kind)
         }
-        return found.filter { setting in
+        return allSettings.filter { setting in
             let id = setting.id
             let matchesVhost = vhost == nil || !id.kind.isOfVhost || id.vhost.exact == vhost.exact
             let matchesName = name == nil || id.name.exact == name.exact
@@ -192,10 +192,10 @@ extension RemoteEndpoint: Configuring {
     /// Hides the passwords in the URIs of an error text. A long text was truncated, possibly before the `@` by which a
     /// password is recognised, so everything after its last `://` is dropped.
     private static func withoutPasswords(_ reason: String) -> String {
-        guard reason.count >= RemoteLimits.maxReasonLength, let last = reason.ranges(of: "://").last else {
+        guard reason.count >= RemoteLimits.maxReasonLength, let lastSeparator = reason.ranges(of: "://").last else {
             return reason.hidingPasswords
         }
-        return String(reason[..<last.upperBound]).hidingPasswords + "…"
+        return String(reason[..<lastSeparator.upperBound]).hidingPasswords + "…"
     }
 }
 

@@ -20,14 +20,17 @@ extension RemoteEndpoint: HistoryKeeping {
                 in: try await get("\(path)?\(query)", "the history", tag: "management"), span: span, step: step)
         }
         // Only the overview and a queue's one-hour chart need more than the last minute.
-        guard subject == .overview || subject == subject.queue.map(ChartSubject.queueHour) else {
+        let needsWholeHour = subject == .overview || subject == subject.queue.map(ChartSubject.queueHour)
+        guard needsWholeHour else {
             return try await read(span: 65, step: 5)
         }
         // By default RabbitMQ keeps a sample every 5 s for ten minutes, and one a minute for an hour
-        // (https://www.rabbitmq.com/docs/management#sample-retention). Asked for 605 s, 4.3 answers from the second
-        // series, so that each minute looks like one burst.
-        let recent = try await read(span: 600, step: 5)
-        return try await read(span: 3_600, step: 60).filter { $0.age > recent.first?.age ?? .zero } + recent
+        // (https://www.rabbitmq.com/docs/management#sample-retention). If a request spans 605 s, RabbitMQ 4.3
+        // answers with the one-minute samples, so that each minute looks like one burst.
+        let recentSamples = try await read(span: 600, step: 5)
+        let hourSamples = try await read(span: 3_600, step: 60)
+        let oldestRecentAge = recentSamples.first?.age ?? .zero
+        return hourSamples.filter { $0.age > oldestRecentAge } + recentSamples
     }
 }
 
@@ -42,29 +45,32 @@ extension KeptSample {
     /// oldest first, without timestamps.
     static func all(in answer: JSONValue, span: Int = 65, step: Int = 5) -> [KeptSample] {
         let parts = [answer, answer["message_stats"], answer["queue_totals"]].compactMap { $0 }
-        var stamped: [(figure: Figure, samples: [(time: Double, value: Double)])] = []
-        var bySteps = [[Figure: Double]](repeating: [:], count: span / step)
+        var timedSeries: [(figure: Figure, samples: [(time: Double, value: Double)])] = []
+        var figuresByAge = [[Figure: Double]](repeating: [:], count: span / step)
         for figure in Figure.allCases {
             let details = parts.compactMap { $0[figure.rawValue + "_details"] }.first
             let log = details?["log"] ?? parts.compactMap { $0[figure.rawValue + "_log"] }.first
-            for (steps, value) in zip(bySteps.indices, (log?.items ?? []).reversed()) where step == logStep {
-                bySteps[steps][figure] = value.figure
+            for (stepsAgo, value) in zip(figuresByAge.indices, (log?.items ?? []).reversed()) where step == logStep {
+                figuresByAge[stepsAgo][figure] = value.figure
             }
-            let samples = (details?["samples"]?.items ?? []).compactMap { sample in
-                sample["timestamp"]?.figure.flatMap { time in sample["sample"]?.figure.map { (time / 1000, $0) } }
+            let samples = (details?["samples"]?.items ?? []).compactMap { sample -> (time: Double, value: Double)? in
+                guard let milliseconds = sample["timestamp"]?.figure, let value = sample["sample"]?.figure else {
+                    return nil
+                }
+                return (milliseconds / 1000, value)
             }
-            if !samples.isEmpty { stamped.append((figure, figure.isLevel ? samples : rates(of: samples))) }
+            if !samples.isEmpty { timedSeries.append((figure, figure.isLevel ? samples : rates(of: samples))) }
         }
         // A queue's gauges may have one more sample than its counters, with a timestamp in the future. So take the
         // earliest of the newest timestamps as now.
-        let now = stamped.compactMap { $0.samples.first?.time }.min() ?? 0
-        for (figure, samples) in stamped {
+        let now = timedSeries.compactMap { $0.samples.first?.time }.min() ?? 0
+        for (figure, samples) in timedSeries {
             for (time, value) in samples {
-                let steps = Int(exactly: ((now - time) / Double(step)).rounded())
-                if let steps, bySteps.indices.contains(steps) { bySteps[steps][figure] = value }
+                let stepsAgo = Int(exactly: ((now - time) / Double(step)).rounded())
+                if let stepsAgo, figuresByAge.indices.contains(stepsAgo) { figuresByAge[stepsAgo][figure] = value }
             }
         }
-        return bySteps.enumerated().reversed().filter { !$0.element.isEmpty }.map {
+        return figuresByAge.enumerated().reversed().filter { !$0.element.isEmpty }.map {
             KeptSample(age: .seconds($0.offset * step), figures: $0.element)
         }
     }

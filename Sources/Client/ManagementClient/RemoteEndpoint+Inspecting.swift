@@ -8,7 +8,7 @@ extension RemoteEndpoint {
             "/api/exchanges", request, what: "the list of exchanges", name: \.name, vhost: \.vhost, tag: "management")
         // LavinMQ 2.9 lists the default exchange under the name that URLs use for it. No broker lets a client declare
         // that name.
-        for place in page.items.indices where page.items[place].name == "amq.default" { page.items[place].name = "" }
+        for index in page.items.indices where page.items[index].name == "amq.default" { page.items[index].name = "" }
         return page
     }
 
@@ -67,9 +67,10 @@ extension RemoteEndpoint {
     /// 4.3 can list both the old and the new one as active, even after the queue is deleted. The queue's own details
     /// name the right one.
     private func withOneActive(_ consumers: [ConsumerInfo]) async throws(EndpointError) -> [ConsumerInfo] {
-        let active = Dictionary(grouping: consumers.filter(\.isSingleActive).compactMap(\.queue)) { $0 }
+        let activeByQueue = Dictionary(grouping: consumers.filter(\.isSingleActive).compactMap(\.queue)) { $0 }
         var consumers = consumers
-        for id in active.filter({ $0.value.count > 1 }).keys.sorted().prefix(Self.maxDisputedQueues) {
+        let disputedQueues = activeByQueue.filter { $0.value.count > 1 }.keys.sorted()
+        for id in disputedQueues.prefix(Self.maxDisputedQueues) {
             do throws(EndpointError) {
                 let tag = try await queue(vhost: id.vhost, name: id.name).singleActiveConsumerTag
                 consumers = consumers.map { $0.queue == id ? $0.corrected(activeTag: tag) : $0 }
@@ -85,10 +86,10 @@ extension RemoteEndpoint {
     /// The vhosts that the user may see, sorted by name.
     package func vhosts() async throws(EndpointError) -> [VhostInfo] {
         let vhosts: [VhostInfo] = try await listedVhosts()
-        let closed = try await closedVhosts(among: vhosts.map(\.name))
+        let closedNames = try await closedVhosts(among: vhosts.map(\.name))
         let list = vhosts.sorted { $0.name < $1.name }.map { vhost in
             var vhost = vhost
-            vhost.isClosed = closed.contains(vhost.name.exact)
+            vhost.isClosed = closedNames.contains(vhost.name.exact)
             return vhost
         }
         recent.withLock { $0.vhosts = (list, .now) }
@@ -102,9 +103,11 @@ extension RemoteEndpoint {
         guard [.rabbitMQ, .warren].contains(capabilities.product), capabilities.user?.has(.monitoring) == true else {
             return []
         }
+        // The name filter is the regular expression `^$`, which matches only the default exchange's empty name.
         let path = "/api/exchanges?page=1&page_size=\(EndpointCapabilities.largestPage)&name=%5E%24&use_regex=true"
-        let open: Page<ExchangeInfo> = try await get(path, "the list of exchanges", tag: "management")
-        return open.isWhole ? Set(names.map(\.exact)).subtracting(open.items.map(\.vhost.exact)) : []
+        let defaultExchanges: Page<ExchangeInfo> = try await get(path, "the list of exchanges", tag: "management")
+        return defaultExchanges.isWhole
+            ? Set(names.map(\.exact)).subtracting(defaultExchanges.items.map(\.vhost.exact)) : []
     }
 
     /// One page of a list. If the broker sends the whole list, the page is cut out here. `/api/exchanges/VHOST` lists
@@ -126,15 +129,15 @@ extension RemoteEndpoint {
         _ path: String, _ request: ListRequest, _ what: String, _ name: (Item) -> String,
         _ vhostOf: (Item) -> String?, _ tag: String
     ) async throws(EndpointError) -> Page<Item> {
-        var scoped = path
+        var scopedPath = path
         if let vhost = request.vhost {
-            scoped =
+            scopedPath =
                 path == "/api/exchanges"
                 ? "\(path)/\(vhost.percentEncoded)"
                 : "/api/vhosts/\(vhost.percentEncoded)\(path.dropFirst("/api".count))"
         }
         let list: RemoteList<Item> = try await getList(
-            scoped + request.query, Self.scope(request.vhost) ?? what, tag: tag)
+            scopedPath + request.query, Self.scope(request.vhost) ?? what, tag: tag)
         switch list {
         case .page(let page): return page
         case .whole(let items): return request.page(of: items, name: name, vhost: vhostOf)

@@ -34,17 +34,17 @@ extension RemoteEndpoint {
     /// `GET /api/auth/attempts/NODE` for each node that has a listener.
     package func refusedLogins() async throws(EndpointError) -> [RefusedLogins]? {
         guard try await capabilities().user?.has(.monitoring) != false else { return nil }
-        var all: [RefusedLogins] = []
+        var refusals: [RefusedLogins] = []
         for node in recent.withLock({ $0.overview?.listeningNodes }) ?? [] {
             do throws(EndpointError) {
                 let counts: [LoginAttempts] = try await get(
                     "/api/auth/attempts/\(node.percentEncoded)", "the logins of node '\(node)'", tag: "monitoring")
-                all += counts.map { RefusedLogins(node: node, protocol: $0.protocol, count: $0.failed) }
+                refusals += counts.map { RefusedLogins(node: node, protocol: $0.protocol, count: $0.failed) }
             } catch .notFound {
                 // The node has just stopped, or the broker does not count logins.
             }
         }
-        return all
+        return refusals
     }
 }
 

@@ -37,7 +37,7 @@ extension RemoteEndpoint: NodeAsking {
 
     /// The broker's version and the logged-in user, from `/api/version` and `/api/whoami`. The result is cached.
     package func identity() async throws(EndpointError) -> EndpointCapabilities {
-        if let known = links.identity.withLock({ $0 }) { return known }
+        if let cachedIdentity = links.identity.withLock({ $0 }) { return cachedIdentity }
         var overview = Overview()
         do throws(EndpointError) {
             overview.rabbitmqVersion = try await ask("/api/version", "its version", over: links.status) as String
@@ -53,10 +53,10 @@ extension RemoteEndpoint: NodeAsking {
     /// Lists the quorum queues in the Prometheus family `ra_metrics`. The metrics are read from the configured
     /// addresses, or else from the default Prometheus port on the endpoint's host.
     package func quorumQueues() async -> [QueueID] {
-        if let known = links.quorumQueues.withLock({ $0 }) { return known }
-        let found = await scraper.quorumQueues()
-        if !found.isEmpty { links.quorumQueues.withLock { $0 = found } }
-        return found
+        if let cachedQueues = links.quorumQueues.withLock({ $0 }) { return cachedQueues }
+        let queues = await scraper.quorumQueues()
+        if !queues.isEmpty { links.quorumQueues.withLock { $0 = queues } }
+        return queues
     }
 
     /// `GET /api/nodes?disable_stats=true`.
@@ -87,8 +87,8 @@ extension RemoteEndpoint: NodeAsking {
         // Use the last overview and vhosts, because new requests for them may hang.
         let (overview, vhosts) = recent.withLock { ($0.overview, $0.vhosts?.list) }
         guard let overview, let vhosts, !scraper.addresses.isOff else { return [] }
-        let open = Set(vhosts.filter { !$0.isClosed }.map(\.name.exact))
-        return await scraper.readings(family, on: nodes, overview, vhosts: open)
+        let permittedVhosts = Set(vhosts.filter { !$0.isClosed }.map(\.name.exact))
+        return await scraper.readings(family, on: nodes, overview, vhosts: permittedVhosts)
     }
 }
 
@@ -110,8 +110,8 @@ final class NodeLinks: Sendable {
     let slowStatus: HTTPTransport
     let identity = Mutex<EndpointCapabilities?>(nil)
     let quorumQueues = Mutex<[QueueID]?>(nil)
-    private let own: HTTPTransport
-    private let others = Mutex<[String: HTTPTransport]>([:])
+    private let ownLink: HTTPTransport
+    private let neighbourLinks = Mutex<[String: HTTPTransport]>([:])
     private let tls: TLSConfiguration
     private let proxies: ProxyRules
 
@@ -127,23 +127,23 @@ final class NodeLinks: Sendable {
         }
         status = link(waiting: Self.statusTime)
         slowStatus = link(waiting: Self.slowStatusTime)
-        own = HTTPTransport(
+        ownLink = HTTPTransport(
             url, credentials: nil, limits: Self.heartbeatLimits, tls: tls, proxy: proxy, obstacle: obstacle)
         self.tls = tls
         self.proxies = proxies
     }
 
-    var neighbours: [String] { others.withLock { $0.keys.sorted() } }
+    var neighbours: [String] { neighbourLinks.withLock { $0.keys.sorted() } }
 
     func heartbeats(to neighbour: String?) -> HTTPTransport? {
-        guard let neighbour else { return own }
-        return others.withLock { $0[neighbour] }
+        guard let neighbour else { return ownLink }
+        return neighbourLinks.withLock { $0[neighbour] }
     }
 
     /// Adds the nodes of an overview. Nodes are never removed, because one that is down has no listeners in the
     /// overview.
     func learn(_ overview: Overview) {
-        let url = own.url
+        let url = ownLink.url
         let scheme = url.isEncrypted ? "https" : "http"
         let listeners = overview.listeners.filter { $0.protocol == scheme }
         // If the URL's port is not the one that the node listens on, a tunnel or a port mapping is in between, and the
@@ -158,8 +158,8 @@ final class NodeLinks: Sendable {
                 let proxy = try proxies.proxy(for: address.hostName, isEncrypted: url.isEncrypted)
                 let link = HTTPTransport(
                     address, credentials: nil, limits: Self.heartbeatLimits, tls: tls, proxy: proxy,
-                    obstacle: own.obstacle)
-                others.withLock { if $0[node] != nil || $0.count < Self.maxNeighbours { $0[node] = link } }
+                    obstacle: ownLink.obstacle)
+                neighbourLinks.withLock { if $0[node] != nil || $0.count < Self.maxNeighbours { $0[node] = link } }
             } catch {
                 // The proxy for this host is misconfigured: the node has no heartbeat, and the console says so.
             }
@@ -167,6 +167,8 @@ final class NodeLinks: Sendable {
     }
 
     func close() {
-        for transport in [status, slowStatus, own] + others.withLock({ Array($0.values) }) { transport.shutdown() }
+        for transport in [status, slowStatus, ownLink] + neighbourLinks.withLock({ Array($0.values) }) {
+            transport.shutdown()
+        }
     }
 }

@@ -15,9 +15,9 @@ extension RemoteEndpoint {
         }
         return try await reading(.queues) { withStatistics throws(EndpointError) in
             if withStatistics, !areStatisticsOff { return try await queues(request, capabilities) }
-            var totals = request
-            totals.withStatistics = false
-            var page = try await queues(totals, capabilities)
+            var totalsRequest = request
+            totalsRequest.withStatistics = false
+            var page = try await queues(totalsRequest, capabilities)
             try await addSettings(to: &page, of: request)
             return page
         }
@@ -55,7 +55,7 @@ extension RemoteEndpoint {
             return try request.page(of: try await get(request.scope, Self.listTitle(request), tag: "management"))
         }
         guard let sort = request.sort else { return try await existingPage(request) }
-        if let failed = failedSorts.withLock({ $0[sort] }), .now - failed < Self.sortRetry {
+        if let failedAt = failedSorts.withLock({ $0[sort] }), .now - failedAt < Self.sortRetry {
             return try await unsortedPage(request)
         }
         do throws(EndpointError) {
@@ -78,10 +78,10 @@ extension RemoteEndpoint {
     }
 
     private func unsortedPage(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
-        var simpler = request
-        simpler.sort = nil
-        simpler.descending = false
-        var page = try await existingPage(simpler)
+        var unsortedRequest = request
+        unsortedRequest.sort = nil
+        unsortedRequest.descending = false
+        var page = try await existingPage(unsortedRequest)
         page.isUnsorted = true
         return page
     }
@@ -90,9 +90,9 @@ extension RemoteEndpoint {
         do throws(EndpointError) {
             return try await page(request)
         } catch .refused(_, let reason) where request.page > 1 && reason.hasPrefix(Self.pageOutOfRange) {
-            var first = request
-            first.page = 1
-            return try await page(first)
+            var firstPageRequest = request
+            firstPageRequest.page = 1
+            return try await page(firstPageRequest)
         }
     }
 
@@ -100,10 +100,10 @@ extension RemoteEndpoint {
         let list: RemoteList<QueueInfo> = try await getList(request.path, Self.listTitle(request), tag: "management")
         var page: Page<QueueInfo>
         switch list {
-        case .page(let listed): page = listed
+        case .page(let brokerPage): page = brokerPage
         case .whole(let queues): page = try request.page(of: queues)
         }
-        for place in page.items.indices where page.items[place].node == nil { addNode(to: &page.items[place]) }
+        for index in page.items.indices where page.items[index].node == nil { addNode(to: &page.items[index]) }
         return page
     }
 }

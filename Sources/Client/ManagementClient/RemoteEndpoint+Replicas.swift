@@ -39,11 +39,11 @@ extension RemoteEndpoint: ReplicaInspecting {
     }
 
     private func change(
-        _ method: HTTPMethod, _ vhost: String, _ queue: String, _ what: String, _ node: String
+        _ method: HTTPMethod, _ vhost: String, _ queue: String, _ pathSuffix: String, _ node: String
     ) async throws(EndpointError) {
         try await send(
             HTTPTransport.Request(
-                method: method, path: Self.path(vhost, queue) + what, resource: Self.title(vhost, queue),
+                method: method, path: Self.path(vhost, queue) + pathSuffix, resource: Self.title(vhost, queue),
                 doing: "changing", tagNeeded: "administrator", body: try HTTPTransport.encode(ReplicaBody(node: node))))
     }
 

@@ -4,15 +4,15 @@ extension RemoteEndpoint: StreamInspecting {
     /// The streams, with their clients where the broker has the plugin `rabbitmq_stream_management`.
     package func streams(vhost: String?) async throws(EndpointError) -> [StreamInfo] {
         let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
-        var streams = try await queuesWithStreams(scope, Self.scope(vhost) ?? "the list of streams")
-            .filter { $0.queue.type == .stream }.prefix(EndpointCapabilities.largestPage).map { $0 }
+        let queues = try await queuesWithStreams(scope, Self.scope(vhost) ?? "the list of streams")
+        var streams = Array(queues.filter { $0.queue.type == .stream }.prefix(EndpointCapabilities.largestPage))
         guard !streams.isEmpty,
             let readers: [ObjectID: [StreamReader]] = try await clients("consumers", scope, \.queue),
             let publishers: [ObjectID: [StreamPublisher]] = try await clients("publishers", scope, \.queue)
         else { return streams }
-        for place in streams.indices {
-            streams[place].readers = await naming(readers[streams[place].queue.id] ?? [], \.connection)
-            streams[place].publishers = await naming(publishers[streams[place].queue.id] ?? [], \.connection)
+        for index in streams.indices {
+            streams[index].readers = await naming(readers[streams[index].queue.id] ?? [], \.connection)
+            streams[index].publishers = await naming(publishers[streams[index].queue.id] ?? [], \.connection)
         }
         return streams
     }

@@ -24,7 +24,8 @@ extension RemoteEndpoint: Surveying {
         queue: QueueInfo, past: KeptCounters
     )] {
         var remainingBytes = Self.maxFilterLength
-        let names = Set(ids.map(\.name)).sorted().map { Self.pattern(matching: $0) }.prefix { name in
+        let patterns = Set(ids.map(\.name)).sorted().map { Self.pattern(matching: $0) }
+        let names = patterns.prefix { name in
             remainingBytes -= "\(name)|".percentEncoded.utf8.count
             return remainingBytes >= 0
         }
@@ -153,22 +154,25 @@ private struct Samples: Decodable {
     init(from decoder: any Decoder) throws {
         let object = try decoder.container(keyedBy: Name.self)
         let stats = try? object.nestedContainer(keyedBy: Name.self, forKey: Name(stringValue: "message_stats"))
-        var found: [String: [Details.Sample]] = [:]
+        var samplesByName: [String: [Details.Sample]] = [:]
         for (container, names) in [(object, Self.levels), (stats, Self.counts)] {
             for name in names {
                 // A metric without samples is left out, and the diagnosis reports that its history is missing.
-                found[name] = try? container?.decode(Details.self, forKey: Name(stringValue: name + "_details")).samples
+                samplesByName[name] = try? container?.decode(Details.self, forKey: Name(stringValue: name + "_details"))
+                    .samples
             }
         }
         // A queue's gauges have one more sample than its counters, with a timestamp in the future. Find the newest
         // timestamp that is not in the future, and drop later samples.
-        let newest = found.values.compactMap(\.first?.timestamp)
+        let newestTimestamps = samplesByName.values.compactMap(\.first?.timestamp)
         let now: Int? =
-            if Set(newest).count > 1 {
-                newest.min()
+            if Set(newestTimestamps).count > 1 {
+                newestTimestamps.min()
             } else {
-                newest.first.map { stats == nil ? $0 &- 1 : $0 }
+                // Without counters there are only gauges, so exclude their newest sample.
+                newestTimestamps.first.map { stats == nil ? $0 &- 1 : $0 }
             }
-        counters = KeptCounters(figures: found.mapValues { $0.drop { $0.timestamp > now ?? .max }.map(\.sample) })
+        let figures = samplesByName.mapValues { samples in samples.drop { $0.timestamp > now ?? .max }.map(\.sample) }
+        counters = KeptCounters(figures: figures)
     }
 }

@@ -65,28 +65,28 @@ extension RemoteEndpoint {
     func addSettings(to page: inout Page<QueueInfo>, of request: QueuePageRequest) async throws(EndpointError) {
         var queues = page.items
         let vhost = request.vhost
-        let listed = Set(queues.map(\.id))
-        let isAll = page.isWhole && request.nameFilter.isEmpty
+        let pageIDs = Set(queues.map(\.id))
+        let isCompleteList = page.isWhole && request.nameFilter.isEmpty
         let settings: [QueueID: QueueInfo]
         // Reuse the cached settings unless they contain a queue that the page lacks. Only a new list shows whether that
         // queue was deleted or its node is down.
-        if let last = recent.withLock({ $0.settings }), last.vhost.exact == vhost.exact,
-            .now - last.at < Self.settingsLifetime,
-            !isAll || last.queues.keys.allSatisfy(listed.contains)
+        if let cache = recent.withLock({ $0.settings }), cache.vhost.exact == vhost.exact,
+            .now - cache.at < Self.settingsLifetime,
+            !isCompleteList || cache.queues.keys.allSatisfy(pageIDs.contains)
         {
-            settings = last.queues
+            settings = cache.queues
         } else {
-            let all = Dictionary(try await everyQueue(vhost: vhost).map { ($0.id, $0) }) { $1 }
-            recent.withLock { $0.settings = (all, vhost, .now) }
-            settings = all
+            let freshSettings = Dictionary(try await everyQueue(vhost: vhost).map { ($0.id, $0) }) { $1 }
+            recent.withLock { $0.settings = (freshSettings, vhost, .now) }
+            settings = freshSettings
         }
-        for place in queues.indices where queues[place].effectivePolicyDefinition == nil {
-            guard let known = settings[queues[place].id] else { continue }
-            queues[place].effectivePolicyDefinition = known.effectivePolicyDefinition
-            queues[place].operatorPolicy = known.operatorPolicy
-            queues[place].members = queues[place].members ?? known.members
+        for index in queues.indices where queues[index].effectivePolicyDefinition == nil {
+            guard let queueSettings = settings[queues[index].id] else { continue }
+            queues[index].effectivePolicyDefinition = queueSettings.effectivePolicyDefinition
+            queues[index].operatorPolicy = queueSettings.operatorPolicy
+            queues[index].members = queues[index].members ?? queueSettings.members
         }
-        if isAll { queues += settings.values.filter { !listed.contains($0.id) }.sorted { $0.id < $1.id } }
+        if isCompleteList { queues += settings.values.filter { !pageIDs.contains($0.id) }.sorted { $0.id < $1.id } }
         let isUnsorted = page.isUnsorted
         page = page.replacingItems(by: queues)
         page.isUnsorted = isUnsorted
@@ -96,7 +96,7 @@ extension RemoteEndpoint {
     /// unknown.
     func addAlarms(to nodes: inout [NodeInfo]) async throws(EndpointError) {
         guard let alarms = try await alarms() else { return }
-        for place in nodes.indices where nodes[place].running != false { nodes[place].take(alarms) }
+        for index in nodes.indices where nodes[index].running != false { nodes[index].take(alarms) }
     }
 
     /// `GET /api/health/checks/alarms`.

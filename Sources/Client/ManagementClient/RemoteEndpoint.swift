@@ -157,10 +157,10 @@ package final class RemoteEndpoint: Inspecting, Administering {
         if areStatisticsOff || areFailing(.nodes) { try await addAlarms(to: &nodes) }
         recent.withLock { $0.downNodes = nodes.filter { $0.running == false }.map(\.name) }
         // If the versions of the nodes have changed, discard the cached capabilities.
-        let listed = Set(nodes.compactMap(\.version))
-        if !listed.isEmpty {
-            let previous = releases.withLock { exchange(&$0, with: listed) }
-            if let previous, previous != listed { known.withLock { $0 = nil } }
+        let versions = Set(nodes.compactMap(\.version))
+        if !versions.isEmpty {
+            let previousVersions = releases.withLock { exchange(&$0, with: versions) }
+            if let previousVersions, previousVersions != versions { known.withLock { $0 = nil } }
         }
         return nodes.sorted { $0.name < $1.name }
     }
@@ -268,7 +268,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
 
     /// Detects whether a proxy decodes `%2F`, by requesting a path that exists only after such decoding.
     private func hasDecodingProxy() async throws(EndpointError) -> Bool {
-        if let known = decodesSlashes.withLock({ $0 }) { return known }
+        if let cachedAnswer = decodesSlashes.withLock({ $0 }) { return cachedAnswer }
         let request = HTTPTransport.Request(method: .GET, path: "/api%2Fwhoami", resource: "the user")
         var isDecoded = true
         do throws(EndpointError) {
@@ -291,7 +291,9 @@ extension HTTPTransport.Request {
     fileprivate var namingProblem: String? {
         let names = path.prefix { $0 != "?" }.split(separator: "/", omittingEmptySubsequences: false).dropFirst()
         if let problem = names.lazy.compactMap({ String($0).urlProblem }).first { return problem }
-        guard method != .GET, ["queues", "exchanges", "bindings"].contains(names.dropFirst().first) else { return nil }
+        // The first segment is `api`, and the second is the kind of object.
+        let kind = names.dropFirst().first
+        guard method != .GET, ["queues", "exchanges", "bindings"].contains(kind) else { return nil }
         return names.lazy.compactMap {
             String($0).replacing("%0A", with: "\n").replacing("%0D", with: "\r").amqpProblem
         }.first

@@ -25,11 +25,11 @@ final class ReplyCache: Sendable {
     func list<Sent: Decodable & Sendable, Item>(
         in body: ByteBuffer, for request: HTTPTransport.Request, lifetime: Duration, convert: (Sent) -> Item
     ) throws(EndpointError) -> RemoteList<Item> {
-        let last = entries.withLock { $0[request.path] }
-        let lastList = last?.list as? RemoteList<Item>
+        let lastEntry = entries.withLock { $0[request.path] }
+        let lastList = lastEntry?.list as? RemoteList<Item>
         let bodyHash = body.withUnsafeReadableBytes(Self.hash)
-        if let last, let lastList, last.bodyHash == bodyHash {
-            keep(last, for: request.path, lifetime: lifetime)
+        if let lastEntry, let lastList, lastEntry.bodyHash == bodyHash {
+            keep(lastEntry, for: request.path, lifetime: lifetime)
             return lastList
         }
         let ranges = body.withUnsafeReadableBytes(Self.objectRanges)
@@ -37,21 +37,21 @@ final class ReplyCache: Sendable {
             ranges.map { Self.hash(UnsafeRawBufferPointer(rebasing: bytes[$0])) }
         }
         let lastItems = lastList?.items ?? []
-        let lastPlaces = Dictionary(zip(last?.itemHashes ?? [], lastItems.indices)) { first, _ in first }
+        let lastIndexByHash = Dictionary(zip(lastEntry?.itemHashes ?? [], lastItems.indices)) { first, _ in first }
         // Replace the unchanged objects with `null` so that the decoder skips them, then fill them in from the last
         // list.
-        let unchanged = zip(ranges, hashes).filter { lastPlaces[$0.1] != nil }.map(\.0)
-        let changed: RemoteList<Sent?> = try HTTPTransport.decode(
-            Self.replacingWithNull(unchanged, in: body), what: request.resource)
-        let items = zip(changed.items, hashes).compactMap { sent, hash in
-            sent.map(convert) ?? lastPlaces[hash].map { lastItems[$0] }
+        let unchangedRanges = zip(ranges, hashes).filter { lastIndexByHash[$0.1] != nil }.map(\.0)
+        let changedList: RemoteList<Sent?> = try HTTPTransport.decode(
+            Self.replacingWithNull(unchangedRanges, in: body), what: request.resource)
+        let items = zip(changedList.items, hashes).compactMap { sentItem, hash in
+            sentItem.map(convert) ?? lastIndexByHash[hash].map { lastItems[$0] }
         }
-        guard items.count == hashes.count, items.count == changed.items.count else {
+        guard items.count == hashes.count, items.count == changedList.items.count else {
             // The reply is not a plain list of objects.
-            let whole: RemoteList<Sent> = try HTTPTransport.decode(body, what: request.resource)
-            return whole.replacingItems(by: whole.items.map(convert))
+            let wholeList: RemoteList<Sent> = try HTTPTransport.decode(body, what: request.resource)
+            return wholeList.replacingItems(by: wholeList.items.map(convert))
         }
-        let list = changed.replacingItems(by: items)
+        let list = changedList.replacingItems(by: items)
         keep(Entry(bodyHash: bodyHash, itemHashes: hashes, list: list), for: request.path, lifetime: lifetime)
         return list
     }
@@ -78,23 +78,24 @@ final class ReplyCache: Sendable {
         var isInString = false
         var depth = 0
         var start = 0
-        var place = 0
-        while place < bytes.count {
-            switch bytes[place] {
-            case UInt8(ascii: "\\"): place += 1
+        var index = 0
+        while index < bytes.count {
+            switch bytes[index] {
+            // Skip the character that a backslash escapes.
+            case UInt8(ascii: "\\"): index += 1
             case UInt8(ascii: "\""): isInString.toggle()
             case _ where isInString: break
             case UInt8(ascii: "[") where depth == 0: isInArray = true
             case UInt8(ascii: "]") where depth == 0: isInArray = false
             case UInt8(ascii: "{") where isInArray:
-                if depth == 0 { start = place }
+                if depth == 0 { start = index }
                 depth += 1
             case UInt8(ascii: "}") where depth > 0:
                 depth -= 1
-                if depth == 0 { ranges.append(start..<place + 1) }
+                if depth == 0 { ranges.append(start..<index + 1) }
             default: break
             }
-            place += 1
+            index += 1
         }
         return ranges
     }

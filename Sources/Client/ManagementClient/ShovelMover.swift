@@ -42,8 +42,8 @@ package struct ShovelMover: MessageMoving {
         var failure = EndpointError.unreachable("the broker", reason: "no address is known")
         // Find a responsive endpoint with a read first. If the request that creates the shovel timed out, it would be
         // unknown whether the shovel is running.
-        let (first, _) = try await RemoteEndpoint.firstOverview(of: endpoints)
-        for endpoint in endpoints[first...] {
+        let (responsiveIndex, _) = try await RemoteEndpoint.firstOverview(of: endpoints)
+        for endpoint in endpoints[responsiveIndex...] {
             do throws(EndpointError) {
                 return try await endpoint.shovel(
                     order, to: target, as: name, every: Self.interval, patience: Self.patience, report: report)
@@ -60,15 +60,15 @@ extension RemoteEndpoint {
         _ order: MoveOrder, to target: String, as name: String, every interval: Duration, patience: Duration,
         report: @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
-        let before = try await ready(order.from)
-        if before == 0, order.count != MoveOrder.all { return MoveTally() }
+        let readyAtStart = try await ready(order.from)
+        if readyAtStart == 0, order.count != MoveOrder.all { return MoveTally() }
         let id = ObjectID(vhost: order.from.vhost, name: name)
         let path = Self.path("parameters/shovel", id)
         do throws(EndpointError) {
             try await sendAnyway(
                 HTTPTransport.Request(
                     method: .PUT, path: path, resource: "a shovel", doing: "starting", tagNeeded: "policymaker",
-                    body: try HTTPTransport.encode(ShovelBody(order, to: target, ready: before))))
+                    body: try HTTPTransport.encode(ShovelBody(order, to: target, ready: readyAtStart))))
         } catch .refused(_, let reason) where reason.contains("component shovel not found") {
             throw .notBegun("the move", reason: "the broker has no shovel plugin (rabbitmq_shovel)")
         }
@@ -76,7 +76,7 @@ extension RemoteEndpoint {
         tally.isEstimate = true
         do throws(EndpointError) {
             do throws(EndpointError) {
-                try await follow(path, order, from: before, every: interval, patience: patience, &tally, report)
+                try await follow(path, order, from: readyAtStart, every: interval, patience: patience, &tally, report)
             } catch .cancelled {
                 try await remove(path)
                 tally.unsure = MoveOrder.window
@@ -89,13 +89,14 @@ extension RemoteEndpoint {
 
     /// Follows a shovel until it has finished; deletes it if it moves nothing for too long.
     private func follow(
-        _ path: String, _ order: MoveOrder, from before: Int, every interval: Duration, patience: Duration,
+        _ path: String, _ order: MoveOrder, from readyAtStart: Int, every interval: Duration, patience: Duration,
         _ tally: inout MoveTally, _ report: @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) {
         let clock = ContinuousClock()
         var movedAt = clock.now
         while try await exists(path) {
-            let moved = min(order.count, max(0, before - (try await ready(order.from))))
+            let readyNow = try await ready(order.from)
+            let moved = min(order.count, max(0, readyAtStart - readyNow))
             if moved != tally.moved { movedAt = clock.now }
             tally.moved = moved
             report(tally)
@@ -107,7 +108,7 @@ extension RemoteEndpoint {
             }
             do { try await Task.sleep(for: interval) } catch { throw .cancelled }
         }
-        tally.moved = min(order.count, before)
+        tally.moved = min(order.count, readyAtStart)
     }
 
     /// The number of ready messages. For a classic queue it is exact only in a reply without statistics, and RabbitMQ

@@ -40,38 +40,39 @@ package struct AMQPAddresses: Sendable {
     /// The AMQP addresses that the user gave, or else the listener of the first management endpoint that answers.
     /// - Throws: `noUsableListener` if the broker reports no listener that may be used, or the error of the management API.
     package func find() async throws(EndpointError) -> [AMQPURI] {
-        guard named.isEmpty || places.first?.credentials.token != nil else { return named }
-        let (place, overview) = try await RemoteEndpoint.firstOverview(of: places.map(\.endpoint))
-        return try await withToken(named.isEmpty ? [try address(at: places[place], in: overview)] : named, at: place)
+        let usesToken = places.first?.credentials.token != nil
+        guard named.isEmpty || usesToken else { return named }
+        let (index, overview) = try await RemoteEndpoint.firstOverview(of: places.map(\.endpoint))
+        let addresses = named.isEmpty ? [try address(at: places[index], in: overview)] : named
+        return try await withToken(addresses, at: index)
     }
 
     /// The AMQP addresses that the user gave, or else the listener and node name of every management endpoint that
     /// answers.
     package func findAll() async throws(EndpointError) -> [(node: String?, address: AMQPURI)] {
         guard named.isEmpty else { return try await find().map { (nil, $0) } }
-        var found: [(node: String?, address: AMQPURI)] = []
-        for (number, place) in places.enumerated() {
-            let hasAlternative = !found.isEmpty || number < places.count - 1
+        var listeners: [(node: String?, address: AMQPURI)] = []
+        for (index, place) in places.enumerated() {
+            let hasAlternative = !listeners.isEmpty || index < places.count - 1
             do throws(EndpointError) {
                 let overview = try await place.endpoint.overview()
-                found += try await withToken([try address(at: place, in: overview)], at: number).map {
-                    (overview.node, $0)
-                }
+                let addresses = try await withToken([try address(at: place, in: overview)], at: index)
+                listeners += addresses.map { (overview.node, $0) }
             } catch let error where error.isUnanswered && hasAlternative {
                 // This node is down, and another one may answer.
             }
         }
-        return found
+        return listeners
     }
 
-    private func withToken(_ addresses: [AMQPURI], at place: Int) async throws(EndpointError) -> [AMQPURI] {
-        guard let token = places[place].credentials.token else { return addresses }
+    private func withToken(_ addresses: [AMQPURI], at index: Int) async throws(EndpointError) -> [AMQPURI] {
+        guard let token = places[index].credentials.token else { return addresses }
         // RabbitMQ takes the token as the password and ignores the user name (https://www.rabbitmq.com/docs/oauth2).
         // The name must still be that of the token's user, because a move compares it with the `user-id` of messages.
-        let user = try await places[place].endpoint.capabilities().user?.name ?? ""
+        let user = try await places[index].endpoint.capabilities().user?.name ?? ""
         let password = try await token.value()
         // If the source of the token fails, the old token is used until it expires.
-        let hooks = ConnectionHooks(obstacle: places[place].endpoint.obstacle) { try? await token.value() }
+        let hooks = ConnectionHooks(obstacle: places[index].endpoint.obstacle) { try? await token.value() }
         return addresses.map { address in
             var address = address
             if address.user.isEmpty {
@@ -95,8 +96,8 @@ package struct AMQPAddresses: Sendable {
             let ownListeners = overview.listeners.filter { $0.node == nil || $0.node == overview.node }
             return ownListeners.first { $0.protocol == name }?.port
         }
-        let plain = port("amqp")
-        let encrypted = port("amqp/ssl")
+        let plainPort = port("amqp")
+        let tlsPort = port("amqp/ssl")
         let host = place.url.hostName.text
         let isPrivate = proxies.isPrivate(place.url.hostName)
         func uri(_ port: Int, _ tls: AMQPURI.TLS?) -> AMQPURI {
@@ -108,10 +109,10 @@ package struct AMQPAddresses: Sendable {
         }
         // Use the TLS listener if there is one, unless plain AMQP is available and the management API is itself used
         // unencrypted over a private connection.
-        if let encrypted, plain == nil || place.url.isEncrypted || !isPrivate {
-            return uri(encrypted, .init()).using(tls)
+        if let tlsPort, plainPort == nil || place.url.isEncrypted || !isPrivate {
+            return uri(tlsPort, .init()).using(tls)
         }
-        guard let plain else {
+        guard let plainPort else {
             throw .noUsableListener(
                 host: host,
                 reason: "\(place.endpoint.address) does not report its listeners to this user; "
@@ -122,7 +123,7 @@ package struct AMQPAddresses: Sendable {
                 host: host,
                 reason: "its listener is not encrypted; specify an amqps:// address with --amqp, or use --insecure")
         }
-        return uri(plain, nil)
+        return uri(plainPort, nil)
     }
 }
 
@@ -150,22 +151,22 @@ extension AMQPURI {
             uri.proxy = try proxies.proxy(for: HostName(uri.host), isEncrypted: isEncrypted)
             return uri
         }
-        let exposed = addresses.first { $0.tls == nil && !proxies.isPrivate(HostName($0.host)) }
-        if let exposed, !allowsInsecure { throw Unencrypted(address: exposed) }
+        let exposedAddress = addresses.first { $0.tls == nil && !proxies.isPrivate(HostName($0.host)) }
+        if let exposedAddress, !allowsInsecure { throw Unencrypted(address: exposedAddress) }
         return addresses
     }
 
     /// Returns the address with these TLS files as defaults for those that it does not name. An address without TLS is
     /// returned unchanged.
     func using(_ files: ClientTLSFiles) -> AMQPURI {
-        guard var own = tls else { return self }
-        own.authorities = own.authorities ?? files.authorities
-        if own.certificate == nil {
-            own.certificate = files.certificate
-            own.key = files.key
+        guard var options = tls else { return self }
+        options.authorities = options.authorities ?? files.authorities
+        if options.certificate == nil {
+            options.certificate = files.certificate
+            options.key = files.key
         }
         var address = self
-        address.tls = own
+        address.tls = options
         return address
     }
 }

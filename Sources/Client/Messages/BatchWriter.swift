@@ -35,21 +35,24 @@ final class BatchWriter: Sendable {
     /// run in the order of the `flush` calls.
     func flush(then done: @escaping @Sendable (MessageFileError?) -> Void) {
         let messages = batch.withLock { exchange(&$0, with: ([], 0)).messages }
-        disk.async { [self] in
-            done(
-                file.withLock { file in
-                    do throws(MessageFileError) {
-                        guard !messages.isEmpty else { return file?.failure }
-                        let writer = try (file ?? Result(catching: open)).get()
-                        file = .success(writer)
-                        try writer.append(messages)
-                        return nil
-                    } catch {
-                        if case .success(let writer) = file { writer.close() }
-                        file = .failure(error)
-                        return error
-                    }
-                })
+        disk.async { [self] in done(write(messages)) }
+    }
+
+    /// Appends messages to the file, which is opened first if necessary. Returns the error of this batch or of an
+    /// earlier one; nil on success.
+    private func write(_ messages: [SavedMessage]) -> MessageFileError? {
+        file.withLock { file in
+            do throws(MessageFileError) {
+                guard !messages.isEmpty else { return file?.failure }
+                let writer = try (file ?? Result(catching: open)).get()
+                file = .success(writer)
+                try writer.append(messages)
+                return nil
+            } catch {
+                if case .success(let writer) = file { writer.close() }
+                file = .failure(error)
+                return error
+            }
         }
     }
 

@@ -120,11 +120,11 @@ struct BrokerProof {
     private func search(for patience: Duration, _ isListed: () async throws(EndpointError) -> Bool) async -> Verdict {
         let deadline = ContinuousClock.now + patience
         while true {
-            let isLast = ContinuousClock.now > deadline
+            let isLastAttempt = ContinuousClock.now > deadline
             do throws(EndpointError) { if try await isListed() { return .same } } catch {
                 return .unknown(error.message)
             }
-            if isLast { return .other }
+            if isLastAttempt { return .other }
             do { try await Task.sleep(for: Self.interval) } catch { return .unknown("the search was stopped") }
         }
     }
@@ -135,20 +135,21 @@ extension Overview {
     ///
     /// Until a RabbitMQ cluster is given a name, each node announces a different one: the part of its node name before
     /// the `@`, followed by its machine's host name.
-    func mayBeCluster(_ announced: String) -> Bool {
-        guard let clusterName, clusterName != announced else { return true }
+    func mayBeCluster(_ announcedName: String) -> Bool {
+        guard let clusterName, clusterName != announcedName else { return true }
         func parts(_ name: String) -> (node: Substring, machine: Substring)? {
             name.firstIndex(of: "@").map { (name[..<$0], name[$0...].dropFirst().prefix { $0 != "." }) }
         }
-        guard let own = node.flatMap(parts), parts(clusterName)?.node == own.node, let theirs = parts(announced)
+        guard let ownParts = node.flatMap(parts), parts(clusterName)?.node == ownParts.node,
+            let announcedParts = parts(announcedName)
         else { return false }
         // Only a user with the tag "monitoring" sees the listeners, and with them the other nodes.
         return listeners.isEmpty
             || listeners.contains { listener in
-                guard listener.node != node, let other = listener.node.flatMap(parts) else { return false }
-                let namesNoMachine = other.machine == "localhost" || other.machine.first?.isNumber == true
-                let mayBeSameMachine = namesNoMachine || other.machine == theirs.machine
-                return other.node == theirs.node && mayBeSameMachine
+                guard listener.node != node, let peerParts = listener.node.flatMap(parts) else { return false }
+                let namesNoMachine = peerParts.machine == "localhost" || peerParts.machine.first?.isNumber == true
+                let mayBeSameMachine = namesNoMachine || peerParts.machine == announcedParts.machine
+                return peerParts.node == announcedParts.node && mayBeSameMachine
             }
     }
 }

@@ -80,11 +80,11 @@ final class ExchangeTail: MessageSource {
 
     /// Changes the queue's bindings to those of a plan.
     private func bind(_ plan: TailPlan) async throws(ClientError) {
-        let old = status.withLock { $0.plan.bindings }
+        let currentBindings = status.withLock { $0.plan.bindings }
         let exchange = order.exchange.name
-        try await unbind(old.subtracting(plan.bindings), on: inbox.channel)
+        try await unbind(currentBindings.subtracting(plan.bindings), on: inbox.channel)
         try await inbox.channel.call(
-            all: plan.bindings.subtracting(old).map {
+            all: plan.bindings.subtracting(currentBindings).map {
                 QueueBind(
                     queue: queue, exchange: exchange, routingKey: $0.key, arguments: FieldTable(json: $0.arguments))
             })
@@ -122,21 +122,21 @@ final class ExchangeTail: MessageSource {
     private func watch(_ endpoint: any Inspecting) async {
         var checks = 0
         // How many messages have left the queue, whether they were delivered or dropped.
-        var departed = 0
+        var departedCount = 0
         do {
             while true {
                 try await Task.sleep(for: Self.checkInterval)
                 // This uses the previous check's count, so that messages still in transit are not counted as dropped.
-                let dropped = departed - inbox.received
-                status.withLock { $0.skipped = max($0.skipped, dropped) }
+                let droppedCount = departedCount - inbox.received
+                status.withLock { $0.skipped = max($0.skipped, droppedCount) }
                 checks += 1
-                var published: Int?
+                var publishedCount: Int?
                 if checks.isMultiple(of: Self.checksPerReading) {
                     try await bind(try await TailPlan.read(order, at: endpoint))
-                    published = try await inspectQueue(at: endpoint)
+                    publishedCount = try await inspectQueue(at: endpoint)
                 }
-                let waiting = try await measureQueue()
-                if let published { departed = max(0, published) - waiting }
+                let readyCount = try await measureQueue()
+                if let publishedCount { departedCount = max(0, publishedCount) - readyCount }
             }
         } catch EndpointError.notBegun(_, let reason) {
             inbox.fail(reason)
@@ -150,16 +150,17 @@ final class ExchangeTail: MessageSource {
     /// Returns how many messages the broker has put into the queue; nil while it has no statistics. Throws if a policy
     /// makes the queue reject publishes: on LavinMQ (2.9.1) a policy's `overflow` overrides the queue's argument.
     private func inspectQueue(at endpoint: any Inspecting) async throws(EndpointError) -> Int? {
-        let found = try await endpoint.queue(vhost: order.exchange.vhost, name: queue)
-        if found.effectivePolicyDefinition?["overflow"] == "reject-publish",
+        let queueInfo = try await endpoint.queue(vhost: order.exchange.vhost, name: queue)
+        if queueInfo.effectivePolicyDefinition?["overflow"] == "reject-publish",
             try await endpoint.capabilities().product == .lavinMQ
         {
             throw .notBegun(
                 "the tail",
-                reason: "the policy \(found.policy ?? found.operatorPolicy ?? "") would make its queue reject the "
+                reason:
+                    "the policy \(queueInfo.policy ?? queueInfo.operatorPolicy ?? "") would make its queue reject the "
                     + "publishers' messages; exclude \(TailOrder.queuePrefix)* from that policy")
         }
-        return found.messageStats?.publish?.value
+        return queueInfo.messageStats?.publish?.value
     }
 
     private func measureQueue() async throws(ClientError) -> Int {

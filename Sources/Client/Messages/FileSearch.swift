@@ -7,7 +7,7 @@ internal import WarrenMessagesModel
 /// any size.
 final class FileSearch: MessageSource {
     private struct Contents {
-        var found: [ReadMessage] = []
+        var pendingMatches: [ReadMessage] = []
         var weight = 0
         var status = SearchStatus()
         var failure: String?
@@ -32,19 +32,19 @@ final class FileSearch: MessageSource {
         }
     }
 
-    private func search(_ reader: MessageFileReader, skipping restored: IndexSet, _ selection: MessageSelection)
+    private func search(_ reader: MessageFileReader, skipping restoredLines: IndexSet, _ selection: MessageSelection)
         throws(MessageFileError)
     {
         let now = Int(Date().timeIntervalSince1970 * 1_000)
-        while !contents.withLock({ $0.isClosed }), let saved = try reader.next() {
-            guard !restored.contains(reader.line) else { continue }
-            let message = ReadMessage(saved, line: reader.line, receivedAt: now)
-            let matches = selection.matches(message)
+        while !contents.withLock({ $0.isClosed }), let savedMessage = try reader.next() {
+            guard !restoredLines.contains(reader.line) else { continue }
+            let message = ReadMessage(savedMessage, line: reader.line, receivedAt: now)
+            let isMatch = selection.matches(message)
             contents.withLock { contents in
                 contents.status.searched += 1
                 contents.status.share = min(1, Double(reader.position) / Double(max(1, reader.size)))
-                guard matches else { return }
-                contents.found.append(message)
+                guard isMatch else { return }
+                contents.pendingMatches.append(message)
                 contents.weight += message.weight
             }
             while contents.withLock({ $0.weight > Self.maxWeight && !$0.isClosed }) {
@@ -57,18 +57,18 @@ final class FileSearch: MessageSource {
     var search: SearchStatus? {
         contents.withLock { contents in
             var status = contents.status
-            status.isDone = status.isDone && contents.found.isEmpty
+            status.isDone = status.isDone && contents.pendingMatches.isEmpty
             return status
         }
     }
 
     func dequeue(atMost count: Int) throws(EndpointError) -> [ReadMessage] {
         try contents.withLock { contents throws(EndpointError) in
-            if contents.found.isEmpty, let failure = contents.failure {
+            if contents.pendingMatches.isEmpty, let failure = contents.failure {
                 throw .unreachable("the file", reason: .other(failure))
             }
-            let messages = Array(contents.found.prefix(count))
-            contents.found.removeFirst(messages.count)
+            let messages = Array(contents.pendingMatches.prefix(count))
+            contents.pendingMatches.removeFirst(messages.count)
             contents.weight -= messages.reduce(0) { $0 + $1.weight }
             return messages
         }

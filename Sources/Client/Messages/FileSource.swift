@@ -21,20 +21,20 @@ final class FileSource: MoveSource, @unchecked Sendable {
     private let reader: MessageFileReader
     private let notes: RestoreNotes
     private let notePath: String
-    private var note: Int32
+    private var noteDescriptor: Int32
     private let firstLine: Int
     /// The numbers of the lines that were passed to the run and are not settled yet. A message's delivery tag is its
     /// line number.
-    private var open = CircularBuffer<Int>()
-    /// The lines that are confirmed although an earlier line is still open.
-    private var ahead: [Int] = []
+    private var unsettledLines = CircularBuffer<Int>()
+    /// The lines that are confirmed although an earlier line is still unsettled.
+    private var linesConfirmedAhead: [Int] = []
     /// The last line that was supplied.
     private var lastLine: Int
     private var notedLine: Int
     private var isAtEnd = false
     private var damage: String?
     /// Records which lines were restored, for a file that holds the only copy of its messages; nil for any other file.
-    private var taken: TakenFile?
+    private var takenFile: TakenFile?
     /// The lines that earlier restores have published.
     private let skipped: IndexSet
     /// The lines that this restore has published.
@@ -53,20 +53,22 @@ final class FileSource: MoveSource, @unchecked Sendable {
         self.notes = notes
         notePath = notes.progressPath
         FileManager.default.createPrivateDirectory(file.notes)
-        taken = TakenFile(path: file.path)
-        skipped = taken?.restored ?? (file.firstLine == nil ? notes.skippedLines : [])
+        takenFile = TakenFile(path: file.path)
+        skipped = takenFile?.restored ?? (file.firstLine == nil ? notes.skippedLines : [])
         // A `TakenFile` has its own record of the restored lines, so the progress note is ignored.
-        let noted = taken == nil ? notes.nextLine : nil
-        firstLine = max(1, file.firstLine ?? noted ?? 1)
+        let resumeLine = takenFile == nil ? notes.nextLine : nil
+        firstLine = max(1, file.firstLine ?? resumeLine ?? 1)
         lastLine = firstLine - 1
-        notedLine = noted ?? 0
+        notedLine = resumeLine ?? 0
         try reader.skip(to: firstLine)
-        note = Foundation.open(notePath, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
-        guard note >= 0 else { throw MessageFileError(cannot: "write", notePath) }
-        guard flock(note, LOCK_EX | LOCK_NB) == 0 else { throw MessageFileError("the same restore is already running") }
+        noteDescriptor = Foundation.open(notePath, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
+        guard noteDescriptor >= 0 else { throw MessageFileError(cannot: "write", notePath) }
+        guard flock(noteDescriptor, LOCK_EX | LOCK_NB) == 0 else {
+            throw MessageFileError("the same restore is already running")
+        }
     }
 
-    deinit { close(note) }
+    deinit { close(noteDescriptor) }
 
     var isExhausted: Bool {
         loop.preconditionInEventLoop()
@@ -74,7 +76,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
     }
 
     /// The first line that is not settled.
-    private var nextLine: Int { open.first ?? lastLine + 1 }
+    private var nextLine: Int { unsettledLines.first ?? lastLine + 1 }
 
     func supply(_ run: MoveRun) {
         loop.preconditionInEventLoop()
@@ -93,7 +95,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
         guard notedLine != nextLine else { return nil }
         // Twelve digits with leading zeros, so that each note overwrites the previous one completely.
         let digits = Array(String(1_000_000_000_000 + nextLine).utf8.dropFirst())
-        guard pwrite(note, digits, digits.count, 0) == digits.count else {
+        guard pwrite(noteDescriptor, digits, digits.count, 0) == digits.count else {
             return MessageFileError(cannot: "write", notePath).description
         }
         notedLine = nextLine
@@ -103,9 +105,9 @@ final class FileSource: MoveSource, @unchecked Sendable {
     /// Saves which lines were restored. Returns an error text on failure, and nil on success.
     private func saveMarker() -> String? {
         markedLine = nextLine
-        taken?.restored.formUnion(restored)
+        takenFile?.restored.formUnion(restored)
         do throws(MessageFileError) {
-            try taken?.save()
+            try takenFile?.save()
             try notes.record(restored: restored)
         } catch { return error.description }
         return nil
@@ -117,16 +119,18 @@ final class FileSource: MoveSource, @unchecked Sendable {
             return nil
         }
         if skipped.contains(reader.line) { return nil }
-        let saved = message.queue
-        if saved != QueueID(vhost: file.savedVhost ?? saved.vhost, name: file.savedQueue ?? saved.name) {
+        let savedFrom = message.queue
+        let expectedQueue = QueueID(vhost: file.savedVhost ?? savedFrom.vhost, name: file.savedQueue ?? savedFrom.name)
+        if savedFrom != expectedQueue {
             throw MessageFileError(
-                "line \(reader.line) was saved from another queue, \(saved.name) in vhost \(saved.vhost); "
+                "line \(reader.line) was saved from another queue, \(savedFrom.name) in vhost \(savedFrom.vhost); "
                     + "continue with --from-line \(reader.line)")
         }
-        if lastLine < firstLine { try notes.recordRestore() }
+        let isFirstMessage = lastLine < firstLine
+        if isFirstMessage { try notes.recordRestore() }
 
         lastLine = reader.line
-        open.append(lastLine)
+        unsettledLines.append(lastLine)
         return KeptDelivery(
             tag: UInt64(lastLine), exchange: message.exchange, routingKey: message.key,
             header: message.contentHeader, body: message.body)
@@ -134,22 +138,24 @@ final class FileSource: MoveSource, @unchecked Sendable {
 
     func acknowledge(_ tag: UInt64, multiple: Bool) {
         loop.preconditionInEventLoop()
-        while multiple, let first = open.first, first <= tag {
-            open.removeFirst()
-            restored.insert(first)
+        if multiple {
+            while let line = unsettledLines.first, line <= tag {
+                unsettledLines.removeFirst()
+                restored.insert(line)
+            }
+            return
         }
-        guard !multiple else { return }
         restored.insert(Int(tag))
         passOver(tag)
-        ahead = open.isEmpty ? [] : ahead.drop { $0 < nextLine } + [Int(tag)]
+        linesConfirmedAhead = unsettledLines.isEmpty ? [] : linesConfirmedAhead.drop { $0 < nextLine } + [Int(tag)]
     }
 
     func passOver(_ tag: UInt64) {
         loop.preconditionInEventLoop()
-        if open.last == Int(tag) {
-            open.removeLast()
-        } else if let place = open.firstIndex(of: Int(tag)) {
-            open.remove(at: place)
+        if unsettledLines.last == Int(tag) {
+            unsettledLines.removeLast()
+        } else if let index = unsettledLines.firstIndex(of: Int(tag)) {
+            unsettledLines.remove(at: index)
         }
     }
 
@@ -158,11 +164,11 @@ final class FileSource: MoveSource, @unchecked Sendable {
         let noteProblem = noteProgress() ?? saveMarker()
         tally.firstLine = firstLine
         tally.problem = tally.problem ?? damage ?? noteProblem
-        if isAtEnd, open.isEmpty { unlink(notePath) }
-        if !isExhausted || !open.isEmpty { tally.nextLine = nextLine }
+        if isAtEnd, unsettledLines.isEmpty { unlink(notePath) }
+        if !isExhausted || !unsettledLines.isEmpty { tally.nextLine = nextLine }
         // Lines that were confirmed beyond `nextLine` count as unsure, because the next restore publishes them again.
-        if taken == nil { tally.unsure += ahead.count { $0 > nextLine } }
-        close(note)
-        note = -1
+        if takenFile == nil { tally.unsure += linesConfirmedAhead.count { $0 > nextLine } }
+        close(noteDescriptor)
+        noteDescriptor = -1
     }
 }

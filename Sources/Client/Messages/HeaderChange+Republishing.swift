@@ -9,6 +9,7 @@ extension HeaderChange {
     /// "Sender-selected Distribution"). The new names keep the sort order of the old ones, because RabbitMQ 4 sorts
     /// headers and a returned message must look as it was sent.
     static func forRepublishing(_ name: UnsafeRawBufferPointer) -> HeaderChange {
+        // Compare the length first, which rules out most names without reading them.
         switch name.count {
         case 2 where name.elementsEqual("CC".utf8): .rename("CC-moved")
         case 3 where name.elementsEqual("BCC".utf8): .rename("BCC-moved")

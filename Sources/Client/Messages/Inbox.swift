@@ -81,19 +81,19 @@ final class Inbox: Sendable {
         try contents.withLock { contents throws(EndpointError) in
             // A caller that asks for no messages must also learn that the reading has ended.
             if contents.waiting.isEmpty || count == 0, let failure = contents.failure { throw failure }
-            let taken = contents.waiting.prefix(max(0, count))
-            guard let last = taken.last?.tag else { return [] }
-            contents.waiting.removeFirst(taken.count)
-            contents.weight -= taken.reduce(0) { $0 + $1.message.weight }
-            let bytes = taken.reduce(0) { $0 + min($1.message.size, Self.maxCountedBytes) }
+            let batch = contents.waiting.prefix(max(0, count))
+            guard let lastTag = batch.last?.tag else { return [] }
+            contents.waiting.removeFirst(batch.count)
+            contents.weight -= batch.reduce(0) { $0 + $1.message.weight }
+            let bytes = batch.reduce(0) { $0 + min($1.message.size, Self.maxCountedBytes) }
             let now = ContinuousClock.now
             // When these bytes would have been transferred at `bytesPerSecond`, after those of earlier calls.
-            let sent = max(now, contents.dueAt - hold) + .seconds(1) * bytes / Self.bytesPerSecond
-            contents.dueAt = sent + hold
+            let transferredAt = max(now, contents.dueAt - hold) + .seconds(1) * bytes / Self.bytesPerSecond
+            contents.dueAt = transferredAt + hold
             channel.onLoop(afterNanoseconds: UInt64((contents.dueAt - now) / .nanoseconds(1))) { [weak self] _ in
-                self?.acknowledge(upTo: last)
+                self?.acknowledge(upTo: lastTag)
             }
-            return taken.map(\.message)
+            return batch.map(\.message)
         }
     }
 
@@ -113,14 +113,15 @@ final class Inbox: Sendable {
             guard contents.failure == nil else { return contents.closing }
             contents.failure = failure
             contents.closing = Task { [connection, cleanUp = contents.cleanUp] in
-                let limit = Task {
+                let closeTimer = Task {
                     try? await Task.sleep(for: Self.cleanUpTime)
                     await connection.close()
                 }
                 // If this fails, the broker cleans up when the connection ends.
                 try? await cleanUp?(connection.openChannel())
-                limit.cancel()
-                await limit.value
+                // Cancelling ends the timer's sleep, so it closes the connection now.
+                closeTimer.cancel()
+                await closeTimer.value
             }
             return contents.closing
         }

@@ -42,23 +42,23 @@ extension MessageMover: MessageReading {
         _ begin: (ClientConnection) async throws -> any MessageSource
     ) async throws(EndpointError) -> any MessageSource {
         if let problem = object.name.amqpProblem { throw .notBegun(what, reason: problem) }
-        let found: [AMQPURI]
-        do { found = try await addresses() } catch {
+        let candidates: [AMQPURI]
+        do { candidates = try await addresses() } catch {
             throw error.isAMQPUnavailable ? .notBegun(what, reason: error.message) : error
         }
         // A read-only console may read streams, so the proof for a stream must not declare a queue.
         let proof = await BrokerProof(origin, at: endpoint, onlyReads: isStream)
         var failure = EndpointError.notBegun(what, reason: "no AMQP address is known")
-        for var uri in found {
+        for var uri in candidates {
             uri.virtualHost = object.vhost
             let route = [endpoint.address, "\(uri)", object.vhost]
             var connection: ClientConnection?
             do {
                 let isProven = isStream && provenForStreams.withLock { $0.contains(route) }
-                let opened = try await proof.open(uri, isProven: isProven)
-                connection = opened
+                let newConnection = try await proof.open(uri, isProven: isProven)
+                connection = newConnection
                 provenForStreams.withLock { _ = $0.insert(route) }
-                return try await begin(opened)
+                return try await begin(newConnection)
             } catch {
                 await connection?.close()
                 if Task.isCancelled { throw .cancelled }

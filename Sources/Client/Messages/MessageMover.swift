@@ -50,12 +50,12 @@ package final class MessageMover: MessageMoving {
     package func provenAddresses(
         in vhost: String?, at endpoint: any Inspecting
     ) async throws(EndpointError) -> [AMQPURI] {
-        var found = try await addresses()
+        var uris = try await addresses()
         let proof = await BrokerProof(origin, at: endpoint, onlyReads: false)
-        for place in found.indices {
-            found[place].virtualHost = vhost ?? found[place].virtualHost
+        for index in uris.indices {
+            uris[index].virtualHost = vhost ?? uris[index].virtualHost
             do {
-                try await proof.open(found[place]).close()
+                try await proof.open(uris[index]).close()
             } catch let error as BrokerProof.Unproven {
                 throw .notBegun("the login", reason: error.reason)
             } catch let error as EndpointError {
@@ -64,7 +64,7 @@ package final class MessageMover: MessageMoving {
                 if origin == .listeners { throw .notBegun("the login", reason: "\(error)") }
             }
         }
-        return found
+        return uris
     }
 
     /// Another broker as the target of a move.
@@ -121,7 +121,7 @@ package final class MessageMover: MessageMoving {
     }
 
     func run(
-        _ plan: MovePlan, at endpoint: any Inspecting, hold: QueueHold?, to other: Destination?,
+        _ plan: MovePlan, at endpoint: any Inspecting, hold: QueueHold?, to otherBroker: Destination?,
         report: @escaping @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
         let order = plan.order
@@ -129,13 +129,13 @@ package final class MessageMover: MessageMoving {
             throw .notBegun("the move", reason: "only a part of a message was read")
         }
         let loop = MultiThreadedEventLoopGroup.singleton.next()
-        let own = Destination(self, at: endpoint, vhost: order.from.vhost)
+        let ownBroker = Destination(self, at: endpoint, vhost: order.from.vhost)
         var consuming: MoveRun.End?
         var publishing: MoveRun.End?
         let result: Result<MoveTally, EndpointError>
         do {
-            if order.source == .queue { consuming = try await Self.connect(to: own, on: loop) }
-            if order.publishes { publishing = try await Self.connect(to: other ?? own, on: loop) }
+            if order.source == .queue { consuming = try await Self.connect(to: ownBroker, on: loop) }
+            if order.publishes { publishing = try await Self.connect(to: otherBroker ?? ownBroker, on: loop) }
             let run = try await MoveRun.prepare(
                 plan, consuming: consuming, hold: hold, publishing: publishing, on: loop, report: report)
             result = .success(await run.run())
@@ -149,10 +149,10 @@ package final class MessageMover: MessageMoving {
 
     /// Connects to the first address of a broker that answers.
     static func connect(to broker: Destination, on loop: any EventLoop) async throws -> MoveRun.End {
-        let found = try await broker.mover.addresses()
+        let candidates = try await broker.mover.addresses()
         let proof = await BrokerProof(broker.mover.origin, at: broker.endpoint, onlyReads: false)
         var failure = EndpointError.unreachable("AMQP", reason: "no address is known")
-        for var uri in found {
+        for var uri in candidates {
             uri.virtualHost = broker.vhost
             do {
                 return MoveRun.End(connection: try await proof.open(uri, on: loop), uri: uri, endpoint: broker.endpoint)

@@ -91,38 +91,40 @@ struct MoveLedger {
     /// The broker returned a message because it is unroutable. Its confirm follows. Returns false if no published
     /// message has this fingerprint.
     mutating func comeBack(fingerprint: Int) -> Bool {
-        guard let place = published.firstIndex(where: { $0.isWaiting && $0.fingerprint == fingerprint }) else {
+        guard let position = published.firstIndex(where: { $0.isWaiting && $0.fingerprint == fingerprint }) else {
             return false
         }
-        stay(place, .returned)
+        stay(position, .returned)
         return true
     }
 
     /// Marks all unconfirmed messages as unsure. They stay in their source queue even if a confirm arrives later.
     mutating func doubtUnanswered() {
-        for place in published.indices where published[place].isWaiting { stay(place, .unsure) }
+        for position in published.indices where published[position].isWaiting { stay(position, .unsure) }
     }
 
     /// The target confirmed or refused the message with this number, or with `multiple` all up to it. Returns the
     /// acknowledgements to send.
     mutating func answer(_ sequence: UInt64, multiple: Bool, isConfirm: Bool) -> [Acknowledgement] {
         guard sequence >= firstSequence, sequence - firstSequence < UInt64(published.count) else { return [] }
-        let last = Int(sequence - firstSequence)
-        for offset in (multiple ? 0 : last)...last {
-            let place = published.index(published.startIndex, offsetBy: offset)
-            guard !published[place].isAnswered else { continue }
-            published[place].isAnswered = true
+        let lastOffset = Int(sequence - firstSequence)
+        let firstOffset = multiple ? 0 : lastOffset
+        for offset in firstOffset...lastOffset {
+            let position = published.index(published.startIndex, offsetBy: offset)
+            guard !published[position].isAnswered else { continue }
+            published[position].isAnswered = true
             unanswered -= 1
-            if !isConfirm, published[place].state == .taken {
-                stay(place, .refused)
+            if !isConfirm, published[position].state == .taken {
+                stay(position, .refused)
                 isRefused = true
             }
         }
         return settle()
     }
 
-    private mutating func stay(_ place: CircularBuffer<Published>.Index, _ state: State) {
-        published[place].state = state
+    /// Records that a published message stays in its source queue after all.
+    private mutating func stay(_ position: CircularBuffer<Published>.Index, _ state: State) {
+        published[position].state = state
         taken -= 1
     }
 
@@ -135,13 +137,13 @@ struct MoveLedger {
     mutating func deliveriesEnded() -> [Acknowledgement] {
         allowance = nil
         var acknowledgements = settle()
-        for place in published.indices where published[place].isAnswered && published[place].state == .taken {
-            published[place].state = .settled
+        for position in published.indices where published[position].isAnswered && published[position].state == .taken {
+            published[position].state = .settled
             tally.moved += 1
             if keeps {
-                copied.append(published[place].tag)
+                copied.append(published[position].tag)
             } else {
-                acknowledgements.append(Acknowledgement(tag: published[place].tag, multiple: false))
+                acknowledgements.append(Acknowledgement(tag: published[position].tag, multiple: false))
             }
         }
         return acknowledgements
@@ -156,31 +158,31 @@ struct MoveLedger {
     /// Removes answered messages from the front, in order, and returns their acknowledgements.
     private mutating func settle() -> [Acknowledgement] {
         var acknowledgements: [Acknowledgement] = []
-        var upTo: UInt64?
-        while let next = published.first, next.isAnswered, allowance != 0 {
+        var multipleAckTag: UInt64?
+        while let message = published.first, message.isAnswered, allowance != 0 {
             published.removeFirst()
             firstSequence += 1
-            if next.state == .settled { continue }
-            guard next.state == .taken else {
-                firstHeld = min(firstHeld ?? next.tag, next.tag)
-                if next.state == .returned { tally.staying[.unroutable, default: 0] += 1 }
-                if next.state == .unsure { tally.unsure += 1 }
+            if message.state == .settled { continue }
+            guard message.state == .taken else {
+                firstHeld = min(firstHeld ?? message.tag, message.tag)
+                if message.state == .returned { tally.staying[.unroutable, default: 0] += 1 }
+                if message.state == .unsure { tally.unsure += 1 }
                 continue
             }
             tally.moved += 1
             if keeps {
-                copied.append(next.tag)
-                firstHeld = min(firstHeld ?? next.tag, next.tag)
-            } else if let firstHeld, firstHeld < next.tag {
+                copied.append(message.tag)
+                firstHeld = min(firstHeld ?? message.tag, message.tag)
+            } else if let firstHeld, firstHeld < message.tag {
                 // A `multiple` acknowledgement would also remove the earlier message that must stay.
-                acknowledgements.append(Acknowledgement(tag: next.tag, multiple: false))
+                acknowledgements.append(Acknowledgement(tag: message.tag, multiple: false))
                 allowance? -= 1
             } else {
-                upTo = next.tag
+                multipleAckTag = message.tag
                 allowance? -= 1
             }
         }
-        if let upTo { acknowledgements.insert(Acknowledgement(tag: upTo, multiple: true), at: 0) }
+        if let multipleAckTag { acknowledgements.insert(Acknowledgement(tag: multipleAckTag, multiple: true), at: 0) }
         return acknowledgements
     }
 }

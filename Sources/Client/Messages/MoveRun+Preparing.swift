@@ -29,11 +29,11 @@ extension MoveRun {
         var broker: Publishing?
         if let publishing { (target, broker) = try await prepareTarget(of: plan, at: publishing) }
         let channel = try await consuming?.connection.openChannel()
-        let start = try await channel?.count(order.from.name)
-        if let waiting = start?.ready {
+        let countsAtStart = try await channel?.count(order.from.name)
+        if let readyCount = countsAtStart?.ready {
             // Move at most the messages that are ready now. Otherwise the move might never end, because moved messages
             // may fail at the target and come back, and publishers may keep adding new ones.
-            order.count = min(order.count, waiting)
+            order.count = min(order.count, readyCount)
             // Do not consume more messages than the target has room for. The surplus would be requeued, which may
             // change its order and count towards a delivery limit.
             if let queue = plan.targetQueue, let capacity = plan.capacity(of: queue), let room = broker?.room,
@@ -51,8 +51,9 @@ extension MoveRun {
         }
         let safety = try SafetyCopy(plan)
         let source: any MoveSource
-        if let channel, let start {
-            source = QueueSource(order, on: channel, isAutoDelete: plan.source?.isAutoDelete != false, start: start)
+        if let channel, let countsAtStart {
+            source = QueueSource(
+                order, on: channel, isAutoDelete: plan.source?.isAutoDelete != false, start: countsAtStart)
         } else if case .file(let file) = order.source {
             source = try FileSource(file, order, target: publishing?.endpoint.address ?? "", on: loop)
         } else {

@@ -137,12 +137,12 @@ final class MoveRun: @unchecked Sendable {
             // process ends are at both places.
             await onLoop { [self] in acknowledge(ledger.deliveriesEnded()) }
             await wait { [self] in ledger.unanswered == 0 || hasWaitedEnough }
-            let held: Int = await onLoop { [self] in
+            let heldCount: Int = await onLoop { [self] in
                 acknowledge(ledger.deliveriesEnded())
                 guard ledger.unanswered == 0, ledger.holdsAny else { return 0 }
                 return order.keeps ? received : received - ledger.tally.moved
             }
-            try await source.end(puttingBack: held, safety)
+            try await source.end(puttingBack: heldCount, safety)
         } catch {
             await onLoop { [self] in fail(error) }
         }
@@ -172,21 +172,21 @@ final class MoveRun: @unchecked Sendable {
     }
 
     /// Asks the broker about one permission, and about those that the postponed deliveries need.
-    private func checkPermissions(startingWith first: WritePermission) {
+    private func checkPermissions(startingWith firstPermission: WritePermission) {
         guard let probe = publishing?.probe else { return }
         if checkedPermissions.count > Self.maxCheckedPermissions { checkedPermissions.removeAll() }
-        var wanted: Set = [first]
+        var permissions: Set = [firstPermission]
         for case .goes(let placement) in postponed.map({ router.decide($0.message) }) {
             if let permission = placement.permission, !checkedPermissions.contains(permission) {
-                wanted.insert(permission)
+                permissions.insert(permission)
             }
         }
         isCheckingPermissions = true
         readAheadBytes = 0
-        Task { [self, wanted] in
+        Task { [self, permissions] in
             do throws(ClientError) {
-                let missing = try await probe.missing(among: wanted)
-                soon { [self] in record(missing, among: wanted) }
+                let missing = try await probe.missing(among: permissions)
+                soon { [self] in record(missing, among: permissions) }
             } catch {
                 soon { [self] in fail(error) }
             }
@@ -233,7 +233,8 @@ final class MoveRun: @unchecked Sendable {
         }
         let isBackedUp = isFull || !postponed.isEmpty
         let mustWait = isTaking && isBackedUp
-        if mustWait || !handle(delivery, message) { postponed.append((KeptDelivery(delivery), message)) }
+        let isHandled = !mustWait && handle(delivery, message)
+        if !isHandled { postponed.append((KeptDelivery(delivery), message)) }
         steer()
     }
 
@@ -348,7 +349,8 @@ final class MoveRun: @unchecked Sendable {
     /// Passes a delivery on, or holds it. Returns false if it must wait for a permission, or for room at the target.
     private func handle(_ delivery: ClientChannel.Delivery, _ message: ReadMessage) -> Bool {
         do throws(WireError) {
-            if !isTaking || ledger.taken >= order.count || holdsAll || hasSeenAll {
+            let isSurplus = !isTaking || ledger.taken >= order.count || holdsAll || hasSeenAll
+            if isSurplus {
                 hold(delivery, message, nil)
             } else if let reason = try passOn(delivery, message) {
                 hold(delivery, message, reason)
@@ -363,6 +365,7 @@ final class MoveRun: @unchecked Sendable {
             heardAt = .now()
             return true
         }
+        // Stop waiting for room if no consumer can make any, or if the consumers have taken too long.
         if let reason = shortage.reason, !shortage.mayPass || NIODeadline.now() - heardAt > Self.roomPatience {
             let mustArrive =
                 order.conversionLeg == .back || !router.plan.losses(returning: message, isHeld: false).isEmpty
@@ -412,10 +415,9 @@ final class MoveRun: @unchecked Sendable {
             return nil
         }
         let header = delivery.message.header
-        if let publishing, !publishing.isImpersonator, let claimed = try ContentHeaderScan(payload: header).userID,
-            publishing.user.map({ claimed.elementsEqual($0.utf8) }) != true
-        {
-            return .foreignUser
+        if let publishing, !publishing.isImpersonator, let claimedUser = try ContentHeaderScan(payload: header).userID {
+            let isOwnUser = publishing.user.map { claimedUser.elementsEqual($0.utf8) } ?? false
+            if !isOwnUser { return .foreignUser }
         }
         let blindCopyBytes = try rewriteProperties(of: header, message, for: placement)
         shortage = publishing?.room.reserve(
@@ -470,9 +472,9 @@ final class MoveRun: @unchecked Sendable {
     }
 
     private func acknowledge(_ acknowledgements: [MoveLedger.Acknowledgement]) {
-        for one in acknowledgements {
-            source.acknowledge(one.tag, multiple: one.multiple)
-            safety.markLeft(one.tag, multiple: one.multiple)
+        for acknowledgement in acknowledgements {
+            source.acknowledge(acknowledgement.tag, multiple: acknowledgement.multiple)
+            safety.markLeft(acknowledgement.tag, multiple: acknowledgement.multiple)
         }
     }
 
@@ -525,7 +527,9 @@ final class MoveRun: @unchecked Sendable {
     /// Whether the move has examined as many messages as the order allows. With a selection, the limit is the number
     /// that were ready at the start, because later ones may be messages that were just moved and have failed again.
     private var hasSeenAll: Bool {
-        source.readyAtStart.map { ledger.tally.seen >= (order.selection.isEmpty ? order.count : $0) } ?? false
+        guard let readyAtStart = source.readyAtStart else { return false }
+        let limit = order.selection.isEmpty ? order.count : readyAtStart
+        return ledger.tally.seen >= limit
     }
 
     /// Whether the limit for held messages is reached.
@@ -553,7 +557,8 @@ final class MoveRun: @unchecked Sendable {
         guard !isFinished else { return }
         if !isCheckingPermissions { source.tick(self) }
         measure()
-        if wantsMore, ledger.unanswered > 0 || isCheckingPermissions, hasWaitedEnough {
+        let awaitsTarget = ledger.unanswered > 0 || isCheckingPermissions
+        if wantsMore, awaitsTarget, hasWaitedEnough {
             end(because: "nothing was confirmed for \(Self.patience.nanoseconds / 1_000_000_000) s")
         }
         var tally = ledger.tally
@@ -571,9 +576,9 @@ extension UnsafeRawBufferPointer {
     /// Whether the buffer contains `text`, which must not be empty. Uses `memchr` for speed.
     fileprivate func has(_ text: [UInt8]) -> Bool {
         guard var start = baseAddress, let end = baseAddress?.advanced(by: count - text.count + 1) else { return false }
-        while start < end, let found = memchr(start, Int32(text[0]), end - start) {
-            if memcmp(found, text, text.count) == 0 { return true }
-            start = UnsafeRawPointer(found) + 1
+        while start < end, let candidate = memchr(start, Int32(text[0]), end - start) {
+            if memcmp(candidate, text, text.count) == 0 { return true }
+            start = UnsafeRawPointer(candidate) + 1
         }
         return false
     }

@@ -113,10 +113,7 @@ final class QueueSource: MoveSource {
 
     /// In `basic.get` mode, requests more messages, but no more than a consumer's prefetch count would allow.
     func supply(_ run: MoveRun) {
-        while usesGet, run.takesMore, !state.value.gets.foundEmpty, state.value.gets.open < Self.maxOpenGets,
-            state.value.gets.sent < start.ready,
-            state.value.gets.sent < getLimit(for: run)
-        {
+        while usesGet, run.takesMore, canSendGet(for: run) {
             state.value.gets.sent += 1
             state.value.gets.open += 1
             channel.ask(BasicGet(queue: order.from.name)) { [self] reply in
@@ -126,6 +123,12 @@ final class QueueSource: MoveSource {
                 state.value.gets.foundEmpty = true
             }
         }
+    }
+
+    private func canSendGet(for run: MoveRun) -> Bool {
+        let gets = state.value.gets
+        guard !gets.foundEmpty, gets.open < Self.maxOpenGets else { return false }
+        return gets.sent < start.ready && gets.sent < getLimit(for: run)
     }
 
     /// How many deliveries a consumer would have received by now.
@@ -234,9 +237,12 @@ final class ListedSource: MoveSource {
     }
 
     func acknowledge(_ tag: UInt64, multiple: Bool) {
-        let places = (multiple ? state.value.acknowledged : Int(tag) - 1)..<Int(tag)
+        let firstIndex = multiple ? state.value.acknowledged : Int(tag) - 1
         if multiple { state.value.acknowledged = Int(tag) }
-        hold?.acknowledge(messages[places].compactMap(\.tag).filter { state.value.gone.insert($0).inserted })
+        guard let hold else { return }
+        let brokerTags = messages[firstIndex..<Int(tag)].compactMap(\.tag)
+        let newlyGoneTags = brokerTags.filter { state.value.gone.insert($0).inserted }
+        hold.acknowledge(newlyGoneTags)
     }
 
     func end(puttingBack held: Int, _ safety: SafetyCopy) async throws(ClientError) {
@@ -270,10 +276,10 @@ extension MoveTally {
 extension ClientChannel {
     /// Asks for the number of ready messages and of consumers.
     func count(_ queue: String) async throws(ClientError) -> (ready: Int, consumers: Int) {
-        guard case .queueDeclareOK(let found) = try await call(QueueDeclare(queue: queue, passive: true)) else {
+        guard case .queueDeclareOK(let reply) = try await call(QueueDeclare(queue: queue, passive: true)) else {
             throw .protocolViolation("a wrong answer to queue.declare")
         }
-        return (Int(found.messageCount), Int(found.consumerCount))
+        return (Int(reply.messageCount), Int(reply.consumerCount))
     }
 
     /// Removes all callbacks, which would otherwise retain the objects that they capture.

@@ -55,12 +55,12 @@ final class BrokerTarget: MoveTarget {
     }
 
     func put(_ place: Placement, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, for run: MoveRun) {
-        let cached = lastTemplate.value.flatMap {
+        let cachedTemplate = lastTemplate.value.flatMap {
             $0.exchange.exact == place.exchange.exact && $0.key == place.key ? $0.value : nil
         }
-        let value = cached ?? PublishTemplate(exchange: place.exchange, key: place.key)
-        lastTemplate.value = (place.exchange, place.key, value)
-        channel.publish(value, properties: properties, body: body)
+        let template = cachedTemplate ?? PublishTemplate(exchange: place.exchange, key: place.key)
+        lastTemplate.value = (place.exchange, place.key, template)
+        channel.publish(template, properties: properties, body: body)
     }
 
     func finish() async { channel.onLoop { $0.dropCallbacks() } }
@@ -103,13 +103,13 @@ final class FileTarget: MoveTarget {
     func finish() async { if case .success(let file) = await writer.finish() { file.close() } }
 
     private func write(for run: MoveRun) {
-        writer.flush { [self, last = state.value.count] failure in
+        writer.flush { [self, lastNumber = state.value.count] failure in
             run.soon { [self] in
                 if let failure { run.end(because: failure.description) }
-                let hasMore = state.value.count > last
+                let hasMore = state.value.count > lastNumber
                 state.value.isWriting = hasMore
                 if hasMore { write(for: run) }
-                run.answer(last, multiple: true, isConfirm: failure == nil)
+                run.answer(lastNumber, multiple: true, isConfirm: failure == nil)
                 run.goOn()
             }
         }

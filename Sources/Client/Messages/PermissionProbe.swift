@@ -24,6 +24,7 @@ actor PermissionProbe {
     /// Returns the permissions among `wanted` that the user lacks. A permission without a routing key stands for all
     /// keys of its exchange. The call waits for as long as the broker blocks publishers.
     func missing(among wanted: Set<WritePermission>) async throws(ClientError) -> Set<WritePermission> {
+        // Try all permissions at once first, which takes a single round trip if none is missing.
         if wanted.count > 1, try await refusal(of: wanted) == nil { return [] }
         var missing: Set<WritePermission> = []
         for permission in wanted {
@@ -64,10 +65,10 @@ actor PermissionProbe {
 
     private func transactionalChannel() async throws(ClientError) -> ClientChannel {
         if let channel { return channel }
-        let opened = try await connection.openChannel()
-        try await opened.call(TxSelect())
-        channel = opened
-        return opened
+        let newChannel = try await connection.openChannel()
+        try await newChannel.call(TxSelect())
+        channel = newChannel
+        return newChannel
     }
 }
 

@@ -14,17 +14,17 @@ internal import WarrenTopology
 /// next round.
 final class QueueHold: MessageSource, MessageMoving {
     private struct Contents {
-        var fresh: [ReadMessage] = []
+        var newMessages: [ReadMessage] = []
         var tags: Set<UInt64> = []
         var received = 0
         var unseen = 0
         var bytes = 0
-        var largest = 1
+        var largestSize = 1
         var status = HoldStatus()
         /// Why the messages are no longer held.
         var failure: String?
         var reading: Task<Void, Never>?
-        var moves = 0
+        var runningMoves = 0
         var closing: Task<Void, Never>?
         /// Ends the hold after ``QueueBehaviour/maxHoldTime``.
         var timer: Task<Void, any Error>?
@@ -73,8 +73,8 @@ final class QueueHold: MessageSource, MessageMoving {
         contents.withLock { $0.status.isHarmedByReturn = plan.isHarmedByReturn }
         let reading = Task { [self] in
             do throws(ClientError) {
-                try await read(
-                    min(plan.order.count, ready, HoldStatus.maxMessages), usesGet: plan.source?.isAutoDelete != false)
+                let count = min(plan.order.count, ready, HoldStatus.maxMessages)
+                try await read(count, usesGet: plan.source?.isAutoDelete != false)
             } catch {
                 fail("\(error)")
             }
@@ -98,7 +98,7 @@ final class QueueHold: MessageSource, MessageMoving {
         contents.withLock { contents in
             var status = contents.status
             status.held = contents.tags.count
-            status.isReading = status.isReading || !contents.fresh.isEmpty
+            status.isReading = status.isReading || !contents.newMessages.isEmpty
             status.waiting += contents.unseen
             return status
         }
@@ -116,11 +116,15 @@ final class QueueHold: MessageSource, MessageMoving {
         contents.withLock { contents in
             // Bodies that are much larger than the earlier ones can reach the byte limit in the middle of a round.
             // The remaining messages of that round are held, but not shown.
-            if contents.bytes < HoldStatus.maxBytes { contents.fresh.append(message) } else { contents.unseen += 1 }
+            if contents.bytes < HoldStatus.maxBytes {
+                contents.newMessages.append(message)
+            } else {
+                contents.unseen += 1
+            }
             contents.tags.insert(delivery.tag)
             contents.received += 1
             contents.bytes += message.size
-            contents.largest = max(contents.largest, message.size)
+            contents.largestSize = max(contents.largestSize, message.size)
         }
     }
 
@@ -130,23 +134,24 @@ final class QueueHold: MessageSource, MessageMoving {
         var isDelivering = true
         while !Task.isCancelled, failure == nil {
             let (ready, consumers) = try await channel.count(queue)
-            let round = contents.withLock { contents in
+            let roundSize = contents.withLock { contents in
                 contents.status.waiting = ready
                 // How many more messages of the largest size so far would reach the byte limit.
-                let fittingCount = (HoldStatus.maxBytes - contents.bytes + contents.largest - 1) / contents.largest
+                let fittingCount =
+                    (HoldStatus.maxBytes - contents.bytes + contents.largestSize - 1) / contents.largestSize
                 let roundLimit = min(Self.maxRound, max(Self.firstRound, Self.roundGrowth * contents.received))
                 return min(count - contents.received, ready, fittingCount, roundLimit)
             }
-            guard round > 0, isDelivering else { return }
-            let before = received
+            guard roundSize > 0, isDelivering else { return }
+            let receivedBefore = received
             if usesGet {
-                try await channel.call(all: [BasicGet](repeating: BasicGet(queue: queue), count: round))
+                try await channel.call(all: [BasicGet](repeating: BasicGet(queue: queue), count: roundSize))
                 // The last message arrives after its `basic.get-ok`, so make one more round trip to wait for it.
                 _ = try await channel.count(queue)
             } else {
-                try await consume(round, patience: consumers > 0 ? Self.patience : Duration(QueueSource.maxQuiet))
+                try await consume(roundSize, patience: consumers > 0 ? Self.patience : Duration(QueueSource.maxQuiet))
             }
-            isDelivering = received > before
+            isDelivering = received > receivedBefore
         }
     }
 
@@ -157,13 +162,14 @@ final class QueueHold: MessageSource, MessageMoving {
         let tag = HoldStatus.tagPrefix + "\(received)"
         try await channel.call(BasicQos(prefetchCount: UInt16(count)))
         try await channel.call(BasicConsume(queue: queue, consumerTag: tag))
-        var last = (count: received, at: ContinuousClock.now)
-        while received < goal, failure == nil, .now - last.at < patience, (try? await Task.sleep(for: Self.pace)) != nil
-        {
-            if received > last.count { last = (received, .now) }
+        var lastDelivery = (count: received, at: ContinuousClock.now)
+        while received < goal, failure == nil, .now - lastDelivery.at < patience {
+            // If the task is cancelled, the consumer must still be cancelled below.
+            do { try await Task.sleep(for: Self.pace) } catch { break }
+            if received > lastDelivery.count { lastDelivery = (received, .now) }
             // Stop if the queue is empty: other consumers may have taken the messages, or the messages may have
             // expired.
-            if .now - last.at > Self.emptyCheckDelay, try await channel.count(queue).ready == 0 { break }
+            if .now - lastDelivery.at > Self.emptyCheckDelay, try await channel.count(queue).ready == 0 { break }
         }
         try await channel.call(BasicCancel(consumerTag: tag))
     }
@@ -171,8 +177,8 @@ final class QueueHold: MessageSource, MessageMoving {
     func dequeue(atMost count: Int) throws(EndpointError) -> [ReadMessage] {
         try contents.withLock { contents throws(EndpointError) in
             if let failure = contents.failure { throw .unreachable("AMQP", reason: .other(failure)) }
-            defer { contents.fresh.removeFirst(min(count, contents.fresh.count)) }
-            return Array(contents.fresh.prefix(count))
+            defer { contents.newMessages.removeFirst(min(count, contents.newMessages.count)) }
+            return Array(contents.newMessages.prefix(count))
         }
     }
 
@@ -186,37 +192,41 @@ final class QueueHold: MessageSource, MessageMoving {
             guard contents.failure == nil, contents.closing == nil,
                 order.listed.allSatisfy({ $0.tag.map(contents.tags.contains) == true })
             else { throw .notBegun("the move", reason: "the messages are no longer held; read the queue again") }
-            contents.moves += 1
+            contents.runningMoves += 1
             return contents.reading
         }
-        defer { contents.withLock { $0.moves -= 1 } }
+        defer { contents.withLock { $0.runningMoves -= 1 } }
         // Stop reading first. Otherwise each acknowledgement would let the current round's consumer receive one message
         // too many.
         reading?.cancel()
         await reading?.value
         let tally = try await mover.run(.read(order, at: endpoint), at: endpoint, hold: self, to: nil, report: report)
         guard order.remainder > 0, tally.problem == nil, !Task.isCancelled else { return tally }
-        // The messages that stay are still held, so they are not read a second time.
-        var rest = order
-        rest.source = .queue
-        rest.count = order.remainder
-        rest.remainder = 0
-        var restTally = MoveTally()
+        // Take the remainder directly from the queue. This hold keeps the messages that it has read but not moved
+        // unacknowledged, so the broker does not deliver them to the second run.
+        var remainderOrder = order
+        remainderOrder.source = .queue
+        remainderOrder.count = order.remainder
+        remainderOrder.remainder = 0
+        var remainderTally = MoveTally()
         do throws(EndpointError) {
-            restTally = try await mover.run(.read(rest, at: endpoint), at: endpoint, hold: nil, to: nil) {
+            let remainderPlan = try await MovePlan.read(remainderOrder, at: endpoint)
+            remainderTally = try await mover.run(remainderPlan, at: endpoint, hold: nil, to: nil) {
                 report(tally.followed(by: $0))
             }
         } catch {
-            restTally.problem = error.message
+            remainderTally.problem = error.message
         }
-        restTally.beyondLimit += min(contents.withLock { $0.unseen }, max(0, order.remainder - restTally.seen))
-        return tally.followed(by: restTally)
+        // The remainder includes messages that are held but not shown, which the second run could not reach.
+        let unreachedCount = max(0, order.remainder - remainderTally.seen)
+        remainderTally.beyondLimit += min(contents.withLock { $0.unseen }, unreachedCount)
+        return tally.followed(by: remainderTally)
     }
 
     func acknowledge(_ tags: [UInt64]) {
-        let held = contents.withLock { contents in tags.compactMap { contents.tags.remove($0) } }
-        for tag in held { safety.markLeft(tag, multiple: false) }
-        channel.onLoop { for tag in held { $0.acknowledge(tag, multiple: false) } }
+        let heldTags = contents.withLock { contents in tags.compactMap { contents.tags.remove($0) } }
+        for tag in heldTags { safety.markLeft(tag, multiple: false) }
+        channel.onLoop { for tag in heldTags { $0.acknowledge(tag, multiple: false) } }
     }
 
     /// Waits until the queue has processed the acknowledgements, by asking for its length: the queue handles requests
@@ -238,11 +248,11 @@ final class QueueHold: MessageSource, MessageMoving {
     private func putBack(after reading: Task<Void, Never>?) async {
         reading?.cancel()
         await reading?.value
-        while contents.withLock({ $0.moves > 0 }) { try? await Task.sleep(for: Self.pace) }
+        while contents.withLock({ $0.runningMoves > 0 }) { try? await Task.sleep(for: Self.pace) }
         // Nack the messages instead of just closing the channel, which RabbitMQ 4.3 would count as a failed delivery.
         // If the nack fails, the broker has already requeued them, and the safety copy is kept.
-        let held = contents.withLock { $0.tags.count }
-        if held > 0 { try? await safety.giveBack(held, on: channel) }
+        let heldCount = contents.withLock { $0.tags.count }
+        if heldCount > 0 { try? await safety.giveBack(heldCount, on: channel) }
         await connection.close()
         let risk = await safety.finish()
         contents.withLock { $0.status.atRisk = risk }

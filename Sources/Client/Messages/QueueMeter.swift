@@ -22,8 +22,8 @@ struct QueueMeter: Sendable {
         // Only the management API counts unacknowledged and delayed messages. For a quorum queue, that count is one
         // statistics interval old, so wait for the next one.
         if request.wantsTotal, request.queue.type == .quorum { try await waitForStatistics() }
-        var counts: Set<Int> = []
-        var hasAgreed = false
+        var observedCounts: Set<Int> = []
+        var haveCountsMatched = false
         while true {
             var length = try await count(id.name)
             if request.wantsTotal {
@@ -31,32 +31,36 @@ struct QueueMeter: Sendable {
                     max($0, length.ready)
                 }
             }
-            let waited = ContinuousClock.now - start
-            let counted = length.total ?? length.ready
+            let elapsed = ContinuousClock.now - start
+            let messageCount = length.total ?? length.ready
             if length.total != nil || !request.wantsTotal {
-                guard request.wantsBytes, counted > 0 else { return length }
+                guard request.wantsBytes, messageCount > 0 else { return length }
                 // Only the statistics report the size in bytes. RabbitMQ collects the size and the message count
                 // separately, and may list messages with a size of 0. So the size is trusted only one interval after
                 // the message count first matched.
-                let listed = try await endpoint.listedQueue(id, withStatistics: true)
-                let (bytes, messages) =
+                let statistics = try await endpoint.listedQueue(id, withStatistics: true)
+                let (bytes, statisticsCount) =
                     request.wantsTotal
-                    ? (listed.messageBytes, listed.messages) : (listed.messageBytesReady, listed.messagesReady)
-                counts.insert(counted)
-                let mustEstimate = waited > (counts.count > 1 ? Self.changingPatience : Self.statisticsPatience)
-                if let bytes, bytes >= 0, let messages, messages > 0, messages == counted || mustEstimate {
-                    guard hasAgreed || mustEstimate else {
-                        hasAgreed = true
+                    ? (statistics.messageBytes, statistics.messages)
+                    : (statistics.messageBytesReady, statistics.messagesReady)
+                observedCounts.insert(messageCount)
+                let isLengthChanging = observedCounts.count > 1
+                let mustEstimate = elapsed > (isLengthChanging ? Self.changingPatience : Self.statisticsPatience)
+                if let bytes, bytes >= 0, let statisticsCount, statisticsCount > 0,
+                    statisticsCount == messageCount || mustEstimate
+                {
+                    guard haveCountsMatched || mustEstimate else {
+                        haveCountsMatched = true
                         try await waitForStatistics()
                         continue
                     }
                     // If the queue has grown since the statistics were collected, scale the size up.
-                    let growth = max(1, Double(counted) / Double(messages))
+                    let growth = max(1, Double(messageCount) / Double(statisticsCount))
                     length.bytes = Int(min(Double(bytes) * growth, TargetRoom.maxEstimatedBytes))
                     return length
                 }
             }
-            if waited > Self.statisticsPatience { throw unknown(id.name, "the broker does not report it") }
+            if elapsed > Self.statisticsPatience { throw unknown(id.name, "the broker does not report it") }
             try await sleep(Self.interval)
         }
     }

@@ -108,21 +108,22 @@ final class SafetyCopy: Sendable {
     func giveBack(_ count: Int, on channel: ClientChannel) async throws(ClientError) {
         _ = await writer?.finish()
         let hazards = Set(contents.withLock { $0.returned }.flatMap(\.whenReturned))
-        let before = hazards.isEmpty ? nil : try await channel.count(queue.name)
+        let countsBefore = hazards.isEmpty ? nil : try await channel.count(queue.name)
         channel.onLoop { if $0.failure == nil { $0.giveBackAll() } }
-        var after = try await channel.count(queue.name)
-        guard let before else { return }
-        var report = ReturnReport(returned: count, readyBefore: before.ready, time: Int(Date().timeIntervalSince1970))
+        var countsAfter = try await channel.count(queue.name)
+        guard let countsBefore else { return }
+        var report = ReturnReport(
+            returned: count, readyBefore: countsBefore.ready, time: Int(Date().timeIntervalSince1970))
         if !hazards.allSatisfy({ $0.isSurvived(after: report) }) {
             // A quorum queue may answer before it has handled the return. The count must also be stable, because a
             // new message from a publisher could hide a dropped one.
             let deadline = ContinuousClock.now + Self.patience
-            let restored = before.ready + count
+            let expectedReady = countsBefore.ready + count
             while !report.isCountRestored, .now < deadline {
-                let wasRestored = after.ready == restored
+                let wasRestored = countsAfter.ready == expectedReady
                 await Self.pause()
-                after = try await channel.count(queue.name)
-                report.isCountRestored = wasRestored && after.ready == restored
+                countsAfter = try await channel.count(queue.name)
+                report.isCountRestored = wasRestored && countsAfter.ready == expectedReady
             }
         }
         contents.withLock { $0.report = report }
@@ -132,23 +133,25 @@ final class SafetyCopy: Sendable {
     /// queues at the target.
     func finish(meter: QueueMeter? = nil) async -> MessagesAtRisk? {
         let consumedWithin = writer == nil ? nil : await waitForConsumers(meter)
-        let (returned, added) = contents.withLock { contents in
-            let returned = contents.returned.filter { entry in
-                contents.report.map { report in !entry.whenReturned.allSatisfy { $0.isSurvived(after: report) } }
-                    ?? true
+        let (returnedPositions, addedPositions) = contents.withLock { contents in
+            let returnedAtRisk = contents.returned.filter { entry in
+                guard let report = contents.report else { return true }
+                return !entry.whenReturned.allSatisfy { $0.isSurvived(after: report) }
             }
-            let added = contents.entries.filter { tag, entry in
-                contents.hasLeft(tag)
-                    && entry.whenAdded.contains { consumedWithin.map($0.isSurvived(consumedWithin:)) != true }
+            let addedAtRisk = contents.entries.filter { tag, entry in
+                guard contents.hasLeft(tag) else { return false }
+                guard let consumedWithin else { return !entry.whenAdded.isEmpty }
+                return !entry.whenAdded.allSatisfy { $0.isSurvived(consumedWithin: consumedWithin) }
             }
             // A user who declined the copy was already warned about the target, and there is nothing new to report.
-            return (returned.map(\.position), writer == nil ? [] : added.map(\.value.position))
+            return (returnedAtRisk.map(\.position), writer == nil ? [] : addedAtRisk.map(\.value.position))
         }
-        var risk = MessagesAtRisk(count: returned.count + added.count, path: nil, wereReturned: !returned.isEmpty)
+        var risk = MessagesAtRisk(
+            count: returnedPositions.count + addedPositions.count, path: nil, wereReturned: !returnedPositions.isEmpty)
         do throws(MessageFileError) {
             if let file = try await writer?.finish()?.get() {
                 risk.path = file.path
-                try file.close(keeping: Set(returned + added))
+                try file.close(keeping: Set(returnedPositions + addedPositions))
             }
         } catch {
             risk.problem = error.description
@@ -188,9 +191,10 @@ extension SavedMessage {
             properties.reset()
             BasicProperties().encode(into: &properties)
         }
-        let read = ReadMessage(message, keptBytes: 0)
+        let readMessage = ReadMessage(message, keptBytes: 0)
         self.init(
-            queue: queue, exchange: read.originalExchange, key: read.key, properties: Array(properties.bytes),
+            queue: queue, exchange: readMessage.originalExchange, key: readMessage.key,
+            properties: Array(properties.bytes),
             body: Array(message.body))
     }
 }

@@ -110,8 +110,9 @@ struct TargetRoom {
         // room.
         let count = max(length.ready + gauge.notReady, gauge.isFresh ? 0 : gauge.count)
         // Assume that the messages of other publishers have the average size.
-        let grown = Double(gauge.bytes) * Double(count) / Double(max(1, gauge.count))
-        gauge.bytes = length.bytes ?? (count == 0 ? 0 : max(gauge.bytes, Int(min(grown, Self.maxEstimatedBytes))))
+        let scaledBytes = Double(gauge.bytes) * Double(count) / Double(max(1, gauge.count))
+        let estimatedBytes = max(gauge.bytes, Int(min(scaledBytes, Self.maxEstimatedBytes)))
+        gauge.bytes = length.bytes ?? (count == 0 ? 0 : estimatedBytes)
         let hasOtherPublishers = gauges[request.queue.name.exact] != nil && count > gauge.count
         gauge.count = count
         gauge.hasConsumers = length.hasConsumers && request.queue.name.exact != source.exact
@@ -119,6 +120,7 @@ struct TargetRoom {
             sharedQueues.insert(request.queue.name.exact)
         }
         let freeLength = (request.capacity.maxLength ?? .max) - count
+        // Measure again when half of the free space is used.
         gauge.credit = min(MoveOrder.window, max(1, freeLength / 2))
         gauges[request.queue.name.exact] = gauge
     }
@@ -128,7 +130,7 @@ struct TargetRoom {
     mutating func reserve(
         in limits: [(queue: QueueInfo, capacity: Capacity)], propertyBytes: Int, bodyBytes: Int
     ) -> Shortage? {
-        var taken: [(queue: ExactName, gauge: Gauge)] = []
+        var updatedGauges: [(queue: ExactName, gauge: Gauge)] = []
         for (queue, capacity) in limits {
             var shortage: Shortage { Shortage(request: fullMeasurement(of: queue, capacity)) }
             if capacity.dropsAtOnce {
@@ -151,9 +153,9 @@ struct TargetRoom {
             gauge.bytes += size
             gauge.credit -= 1
             gauge.isFresh = false
-            taken.append((queue.name.exact, gauge))
+            updatedGauges.append((queue.name.exact, gauge))
         }
-        for (queue, gauge) in taken { gauges[queue] = gauge }
+        for (queue, gauge) in updatedGauges { gauges[queue] = gauge }
         return nil
     }
 
@@ -162,10 +164,10 @@ struct TargetRoom {
         if capacity.dropsAtOnce { return "\(queue.name) would drop them: its message TTL is 0" }
         let limit = isBytes ? (capacity.maxBytes ?? 0).counting("byte") : (capacity.maxLength ?? 0).counting("message")
         let notReady = gauges[queue.name.exact]?.notReady ?? 0
-        let others =
+        let notReadyClause =
             notReady > 0 ? ", and it has \(notReady.grouped) unacknowledged, delayed or waiting as dead letters" : ""
-        let headroom =
+        let headroomClause =
             allowance(in: queue, capacity) == capacity ? "" : ", including the room that is left to other publishers"
-        return "\(queue.name) is full: its limit is \(limit)\(headroom)\(others)"
+        return "\(queue.name) is full: its limit is \(limit)\(headroomClause)\(notReadyClause)"
     }
 }

@@ -28,13 +28,15 @@ package struct HostName: Hashable, Sendable {
     /// Behind a proxy this replaces NIOSSL's check, which would mistake the proxy for the server.
     package func isCertified(byNames names: [[UInt8]], addresses: [[UInt8]]) -> Bool {
         if isAddress { return addresses.contains { $0 == addressBytes } }
-        let own = text.split(separator: ".")
+        let ownLabels = text.split(separator: ".")
         return names.contains { name in
-            guard name.allSatisfy({ $0 < 128 }) else { return false }
+            let isASCII = name.allSatisfy { $0 < 128 }
+            guard isASCII else { return false }
             let labels = String(decoding: name, as: UTF8.self).lowercased().split(separator: ".")
-            if labels == own { return true }
+            if labels == ownLabels { return true }
+            // A wildcard must be followed by at least two labels, so `*.com` matches nothing.
             let isWildcard = labels.count > 2 && labels[0] == "*"
-            return isWildcard && labels.dropFirst() == own.dropFirst()
+            return isWildcard && labels.dropFirst() == ownLabels.dropFirst()
         }
     }
 
@@ -55,10 +57,13 @@ package struct HostName: Hashable, Sendable {
         }
         let parts = entry.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
         guard let network = HostName(parts[0]).addressBytes, network.count == addressBytes.count,
-            let bits = parts.count == 1 ? addressBytes.count * 8 : Int(parts[1]),
-            (0...addressBytes.count * 8).contains(bits)
+            let prefixLength = parts.count == 1 ? addressBytes.count * 8 : Int(parts[1]),
+            (0...addressBytes.count * 8).contains(prefixLength)
         else { return false }
-        return (0..<bits).allSatisfy { bit in (addressBytes[bit / 8] ^ network[bit / 8]) & (0x80 >> (bit % 8)) == 0 }
+        // The address and the network must agree in every bit of the prefix.
+        return (0..<prefixLength).allSatisfy { bit in
+            (addressBytes[bit / 8] ^ network[bit / 8]) & (0x80 >> (bit % 8)) == 0
+        }
     }
 
     /// The IP address in network byte order; nil if the host is a name.

@@ -42,7 +42,8 @@ package enum ProxyRules: Hashable, Sendable {
             names.map { (name: $0, value: variables[$0] ?? "") }.first { !$0.value.isEmpty }
         }
         let exceptions = first(of: ["no_proxy", "NO_PROXY"])?.value.split { $0 == "," || $0.isWhitespace } ?? []
-        guard !host.isLoopback, !exceptions.contains(where: { $0 == "*" || host.isCovered(by: $0) }) else { return nil }
+        let isExempt = host.isLoopback || exceptions.contains { $0 == "*" || host.isCovered(by: $0) }
+        if isExempt { return nil }
         // HTTP_PROXY is left out: under CGI, the client of a web server can set that variable.
         let names = (isEncrypted ? ["https_proxy", "HTTPS_PROXY"] : ["http_proxy"]) + ["all_proxy", "ALL_PROXY"]
         guard let setting = first(of: names) else { return nil }

@@ -57,32 +57,34 @@ package struct Connector: Sendable {
     /// - Throws: ``NotFound``; `EndpointError.unauthorized` if the user finds no login that the broker accepts; any error of
     ///   `knock` that is not the endpoint's.
     package func find() async throws -> (urls: [String], login: Login?) {
-        let given = addresses.map { $0.urls[0] }
-        guard ask != nil || !areWhole else { return (given, nil) }
+        let givenURLs = addresses.map { $0.urls[0] }
+        // There is nothing to find out if the URLs are complete and the user cannot be asked for a login.
+        if ask == nil, areWhole { return (givenURLs, nil) }
         var login = Login?.none
         var attempts = 0
-        var found: Answer?
+        var initialAnswer: Answer?
         do {
-            found = try await firstAnswer(login)
+            initialAnswer = try await firstAnswer(login)
         } catch let missing as PasswordMissing {
-            guard let typed = await ask?(missing.user, addresses[0].name) else {
+            guard let typedLogin = await ask?(missing.user, addresses[0].name) else {
                 throw ask == nil ? missing : EndpointError.unauthorized(addresses[0].name)
             }
-            login = typed
+            login = typedLogin
             attempts = 1
-            found = try await firstAnswer(login)
+            initialAnswer = try await firstAnswer(login)
         }
-        guard var answer = found else { return (given, login) }
+        guard var answer = initialAnswer else { return (givenURLs, login) }
         while let ask, case .unauthorized(let place)? = answer.error {
             guard attempts < Self.maxAttempts else { throw EndpointError.unauthorized(place) }
-            let refused = login?.user ?? user
-            say(refused.map { "\(place) rejected the password for \($0)" } ?? "\(place) requires a login")
-            guard let typed = await ask(user, place) else { throw EndpointError.unauthorized(place) }
-            login = typed
+            let refusedUser = login?.user ?? user
+            say(refusedUser.map { "\(place) rejected the password for \($0)" } ?? "\(place) requires a login")
+            guard let typedLogin = await ask(user, place) else { throw EndpointError.unauthorized(place) }
+            login = typedLogin
             attempts += 1
             answer = try await attempt(answer.url, login)
         }
-        return (addresses.map { $0.urls.contains(answer.url) ? answer.url : $0.url(like: answer.url) }, login)
+        let urls = addresses.map { $0.urls.contains(answer.url) ? answer.url : $0.url(like: answer.url) }
+        return (urls, login)
     }
 
     private var areWhole: Bool { addresses.allSatisfy(\.isWhole) }
@@ -135,15 +137,17 @@ package struct Connector: Sendable {
             var misses: [Answer] = []
             var fallback: Answer?
             for _ in addresses {
+                // A nil result comes from the timeout task above.
                 guard let answers = try await group.next() ?? nil else { break }
-                guard let last = answers.last, last.missReason == nil else {
+                guard let lastAnswer = answers.last, lastAnswer.missReason == nil else {
                     misses += answers
                     continue
                 }
                 // The first answer sets the scheme for all nodes. So hold back a fallback to plain HTTP, which a
                 // certificate error at another node would rule out.
-                guard answers[0].isEncrypted, !last.isEncrypted else { return last }
-                fallback = fallback ?? last
+                let isFallbackToHTTP = answers[0].isEncrypted && !lastAnswer.isEncrypted
+                guard isFallbackToHTTP else { return lastAnswer }
+                fallback = fallback ?? lastAnswer
             }
             if let fallback, !misses.contains(where: \.isCertificateError) { return fallback }
             guard areWhole else { throw notFound(misses) }
@@ -164,7 +168,7 @@ package struct Connector: Sendable {
 
     private func notFound(_ misses: [Answer]) -> NotFound {
         // Remove the login from each URL, because it may contain a password.
-        let tried = misses.map { "  \($0.url.replacing(/\/\/.*@/, with: "//")): \($0.missReason ?? "")" }
+        let attemptLines = misses.map { "  \($0.url.replacing(/\/\/.*@/, with: "//")): \($0.missReason ?? "")" }
         var advice = [
             "Check that the broker is running. Use its management port (15672, or 15671 with TLS), not its AMQP port."
         ]
@@ -175,6 +179,6 @@ package struct Connector: Sendable {
         }
         let names = addresses.map(\.name).joined(separator: ", ")
         return NotFound(
-            description: (["no management API answers at \(names)"] + tried + advice).joined(separator: "\n"))
+            description: (["no management API answers at \(names)"] + attemptLines + advice).joined(separator: "\n"))
     }
 }

@@ -150,8 +150,8 @@ package struct RemoteTarget: Sendable {
     /// Why a command must not change the broker; nil if it may. `unlock` has the names that the user has given.
     package func refusal(unlock: [String]) -> String? {
         if let context, context.isReadOnly { return "the context \(context.name) is read-only" }
-        return lock.isClosed(at: .zero) && !unlock.contains(lock.name)
-            ? "\(lock.name) is locked; add --unlock \(lock.name)" : nil
+        guard lock.isClosed(at: .zero), !unlock.contains(lock.name) else { return nil }
+        return "\(lock.name) is locked; add --unlock \(lock.name)"
     }
 
     /// A mover that uses only AMQP, with no fallback to a shovel.
@@ -162,8 +162,8 @@ package struct RemoteTarget: Sendable {
     /// - Throws: If an address reaches another broker, or may do so.
     package func prove(_ mover: MessageMover, in vhost: String?) async throws(EndpointError) -> [AMQPURI] {
         // If no endpoint answers, use the first one and let the proof report the failure.
-        let place = (try? await RemoteEndpoint.firstOverview(of: endpoints).place) ?? 0
-        return try await mover.provenAddresses(in: vhost, at: endpoints[place])
+        let index = (try? await RemoteEndpoint.firstOverview(of: endpoints).place) ?? 0
+        return try await mover.provenAddresses(in: vhost, at: endpoints[index])
     }
 
     private static func credentials(_ typed: Login?, _ url: EndpointURL, _ environment: [String: String]) throws
@@ -205,6 +205,7 @@ extension RemoteEndpoint {
                 // If this fails, the other request says why.
                 return (try? await self.identity()) != nil
             }
+            // Each task returns whether the login was accepted. Wait for the first that returns true.
             while try await group.next() == false {}
         }
     }

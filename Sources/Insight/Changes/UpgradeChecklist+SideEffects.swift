@@ -8,22 +8,22 @@ extension UpgradeChecklist {
     /// it.
     /// - Throws: If the broker does not answer.
     package func withSideEffects(at endpoint: any Inspecting) async throws(EndpointError) -> UpgradeChecklist {
-        var checked = self
+        var checklist = self
         var reader = SideEffectReader(endpoint: endpoint)
-        var printed: [ExactName: [Change]] = [:]
-        for (place, item) in items.enumerated() {
-            guard case .replacePolicy(let rest) = item.fix else { continue }
+        var safeChangesByVhost: [ExactName: [Change]] = [:]
+        for (index, item) in items.enumerated() {
+            guard case .replacePolicy(let policy) = item.fix else { continue }
             let change: Change =
-                rest.definition.isEmpty ? .clearPolicy(rest.id, isOperator: rest.isOperator) : .setPolicy(rest)
+                policy.definition.isEmpty ? .clearPolicy(policy.id, isOperator: policy.isOperator) : .setPolicy(policy)
             var effects = try await reader.effects(of: [change])
-            if !effects.mayDestroyMessages, let earlier = printed[rest.vhost.exact] {
-                let together = try await reader.effects(of: earlier + [change])
-                if together.mayDestroyMessages { effects = together }
+            if !effects.mayDestroyMessages, let earlierChanges = safeChangesByVhost[policy.vhost.exact] {
+                let combinedEffects = try await reader.effects(of: earlierChanges + [change])
+                if combinedEffects.mayDestroyMessages { effects = combinedEffects }
             }
-            checked.items[place].sideEffects = effects.sentences
-            checked.items[place].isFixDestructive = effects.mayDestroyMessages
-            if !effects.mayDestroyMessages { printed[rest.vhost.exact, default: []].append(change) }
+            checklist.items[index].sideEffects = effects.sentences
+            checklist.items[index].isFixDestructive = effects.mayDestroyMessages
+            if !effects.mayDestroyMessages { safeChangesByVhost[policy.vhost.exact, default: []].append(change) }
         }
-        return checked
+        return checklist
     }
 }

@@ -36,8 +36,10 @@ extension MetricsAddresses {
             throw .notAMetricsAddress
         }
         if parts.port == nil, parts.scheme?.lowercased() == "http" { parts.port = defaultPort }
-        for end in ["/", "/detailed", "/metrics"] where parts.path.hasSuffix(end) { parts.path.removeLast(end.count) }
-        guard let whole = parts.string, let url = try? EndpointURL(whole) else { throw .notAMetricsAddress }
+        for suffix in ["/", "/detailed", "/metrics"] where parts.path.hasSuffix(suffix) {
+            parts.path.removeLast(suffix.count)
+        }
+        guard let baseURL = parts.string, let url = try? EndpointURL(baseURL) else { throw .notAMetricsAddress }
         return url
     }
 
@@ -66,8 +68,10 @@ extension MetricsAddresses {
                     guard listener.protocol == "\(scheme)/prometheus", let port = listener.port else { continue }
                     // Try the management API's host first for the node that sent the overview. Try it last for other
                     // nodes, where it works only if they run on the same machine.
-                    let own = listener.hosts(seenFrom: management)
-                    let hosts = node == overview.node ? [management.host] + own : own + [management.host]
+                    let listenerHosts = listener.hosts(seenFrom: management)
+                    let hosts =
+                        node == overview.node ? [management.host] + listenerHosts : listenerHosts + [management.host]
+                    // The broker supplies the host, so skip one that would add a login or a path to the URL.
                     for url in hosts.compactMap({ try? EndpointURL("\(scheme)://\($0):\(port)") })
                     where url.user == nil && url.path.isEmpty && !urls.contains(url) {
                         urls.append(url)

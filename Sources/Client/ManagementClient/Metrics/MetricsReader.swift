@@ -39,13 +39,13 @@ struct MetricsReader {
     private let vhosts: Set<ExactName>?
     private let hasEscapes: Bool
     private var entries: [QueueCounts.Entry] = []
-    private var places: [QueueID: Int] = [:]
+    private var entryIndices: [QueueID: Int] = [:]
     /// The indices in `entries` of the queues for which this node is not the leader.
-    private var unled: [Int] = []
+    private var followerIndices: [Int] = []
     /// The index in `entries` of the queue that the next line is probably about.
-    private var expected = 0
+    private var expectedIndex = 0
     private var lastVhost = (name: "", isAllowed: false)
-    private var unfinished: [UInt8] = []
+    private var unfinishedLine: [UInt8] = []
     private var hasQueues = false
 
     /// Pass false as `hasEscapes` for RabbitMQ 3.10, which, like LavinMQ 2.9, does not escape names in labels.
@@ -58,13 +58,13 @@ struct MetricsReader {
     /// Reads the next piece of the reply.
     mutating func read(_ piece: UnsafeRawBufferPointer) {
         var rest = piece
-        while let end = rest.place(of: "\n") {
-            if unfinished.isEmpty {
+        while let end = rest.firstPosition(of: "\n") {
+            if unfinishedLine.isEmpty {
                 read(line: rest.before(end))
             } else {
                 keep(rest.before(end))
-                let line = unfinished
-                unfinished = []
+                let line = unfinishedLine
+                unfinishedLine = []
                 line.withUnsafeBytes { read(line: $0) }
             }
             rest = rest.from(end + 1)
@@ -75,20 +75,21 @@ struct MetricsReader {
     /// Ends the reply and returns its queues. `name` is recorded as the node of each queue that this node leads.
     mutating func finish(as name: String?) -> [QueueCounts.Entry] {
         if problem == nil, node == nil, !hasQueues { problem = "its response is not RabbitMQ metrics" }
-        for place in entries.indices { entries[place].node = name }
+        for index in entries.indices { entries[index].node = name }
         // Keep only the delivery counters of queues that are led elsewhere. A former leader of a quorum queue goes on
         // reporting its last message counts for a while.
-        for place in unled {
-            let old = entries[place]
-            entries[place] = QueueCounts.Entry(old.id, type: old.type)
-            entries[place].delivered = old.delivered
-            entries[place].settled = old.settled
+        for index in followerIndices {
+            let old = entries[index]
+            entries[index] = QueueCounts.Entry(old.id, type: old.type)
+            entries[index].delivered = old.delivered
+            entries[index].settled = old.settled
         }
         return entries
     }
 
     private mutating func keep(_ bytes: Bytes) {
-        unfinished += bytes.prefix(Self.maxLineLength + 1 - unfinished.count)
+        // Keep one byte more than the limit, so that a line that is too long is still recognised as such.
+        unfinishedLine += bytes.prefix(Self.maxLineLength + 1 - unfinishedLine.count)
     }
 
     // MARK: Lines
@@ -106,10 +107,9 @@ struct MetricsReader {
             // In LavinMQ, every message is either ready or unacknowledged, so the total is not needed.
             guard let (metric, labels) = Self.metric(rest), metric != .total else { return }
             record(metric, line.count > Self.maxLineLength ? nil : Labels(queueFirst: labels))
-        } else if let labels =
-            (line.after("rabbitmq_detailed_raft_term{") ?? line.after("rabbitmq_detailed_raft_term_total{")).flatMap({
-                Labels($0)
-            })
+        } else if let text = line.after("rabbitmq_detailed_raft_term{")
+            ?? line.after("rabbitmq_detailed_raft_term_total{"),
+            let labels = Labels(text)
         {
             // RabbitMQ 3.13.7 calls the metric `raft_term_total`. Skip the metadata store's line, which names no queue.
             guard let vhost = labels.vhost?.text, let queue = labels.queue?.text,
@@ -147,47 +147,50 @@ struct MetricsReader {
             return
         }
         hasQueues = true
-        guard let place = place(vhost, queue) else { return }
+        guard let entryIndex = findOrAddEntry(vhost, queue) else { return }
         switch metric {
-        case .ready: entries[place].ready = labels.count
-        case .unacknowledged: entries[place].unacknowledged = labels.count
-        case .total: entries[place].total = labels.count
-        case .consumers: entries[place].consumers = labels.count
+        case .ready: entries[entryIndex].ready = labels.count
+        case .unacknowledged: entries[entryIndex].unacknowledged = labels.count
+        case .total: entries[entryIndex].total = labels.count
+        case .consumers: entries[entryIndex].consumers = labels.count
         case .delivered, .acknowledged, .autoAcknowledged:
             let count = labels.count ?? 0
             // A delivery with automatic acknowledgement counts as both delivered and settled.
-            entries[place].delivered = (entries[place].delivered ?? 0) &+ (metric == .acknowledged ? 0 : count)
-            entries[place].settled = (entries[place].settled ?? 0) &+ (metric == .delivered ? 0 : count)
+            entries[entryIndex].delivered =
+                (entries[entryIndex].delivered ?? 0) &+ (metric == .acknowledged ? 0 : count)
+            entries[entryIndex].settled = (entries[entryIndex].settled ?? 0) &+ (metric == .delivered ? 0 : count)
         case .info:
-            entries[place].type = labels.type.map(Self.type)
-            if labels.membership?.equals("leader") == false { unled.append(place) }
+            entries[entryIndex].type = labels.type.map(Self.type)
+            if labels.membership?.equals("leader") == false { followerIndices.append(entryIndex) }
         }
     }
 
     /// The index of a queue in `entries`, where it is added if it is new; nil if the queue is skipped.
-    private mutating func place(_ vhost: Value, _ queue: Value) -> Int? {
+    private mutating func findOrAddEntry(_ vhost: Value, _ queue: Value) -> Int? {
         if !vhost.equals(lastVhost.name) {
             let name = vhost.text
             lastVhost = (name, vhosts?.contains(name.exact) != false)
         }
         guard lastVhost.isAllowed else { return nil }
-        if expected >= entries.count || !queue.equals(entries[expected].id.name)
-            || entries[expected].id.vhost.exact != lastVhost.name.exact
-        {
+        let isExpectedQueue =
+            expectedIndex < entries.count && queue.equals(entries[expectedIndex].id.name)
+            && entries[expectedIndex].id.vhost.exact == lastVhost.name.exact
+        if !isExpectedQueue {
             let id = QueueID(vhost: lastVhost.name, name: queue.text)
-            if let known = places[id] {
-                expected = known
+            if let knownIndex = entryIndices[id] {
+                expectedIndex = knownIndex
             } else if entries.count < QueueCounts.maxSize {
-                expected = entries.count
-                places[id] = expected
+                expectedIndex = entries.count
+                entryIndices[id] = expectedIndex
                 entries.append(QueueCounts.Entry(id))
             } else {
                 problem = "it reports more than \(QueueCounts.maxSize) queues"
                 return nil
             }
         }
-        expected += 1
-        return expected - 1
+        let index = expectedIndex
+        expectedIndex += 1
+        return index
     }
 
     /// The type as the management API names it. Prometheus names the Erlang module.
@@ -208,11 +211,13 @@ private struct Value {
         var plain: [UInt8] = []
         var isEscaped = false
         for byte in bytes {
-            if isEscaped || byte != UInt8(ascii: "\\") {
-                plain.append(isEscaped && byte == UInt8(ascii: "n") ? UInt8(ascii: "\n") : byte)
+            if isEscaped {
+                plain.append(byte == UInt8(ascii: "n") ? UInt8(ascii: "\n") : byte)
                 isEscaped = false
-            } else {
+            } else if byte == UInt8(ascii: "\\") {
                 isEscaped = true
+            } else {
+                plain.append(byte)
             }
         }
         return String(decoding: plain, as: UTF8.self)
@@ -238,8 +243,8 @@ private struct Labels {
     init?(_ text: UnsafeRawBufferPointer) {
         var rest = text
         while rest.first != UInt8(ascii: "}") {
-            guard let sign = rest.place(of: "="), let quoted = rest.from(sign).after("=\""),
-                let value = Self.value(quoted)
+            guard let equalsSign = rest.firstPosition(of: "="), let afterQuote = rest.from(equalsSign).after("=\""),
+                let value = Self.value(afterQuote)
             else { return nil }
             if rest.after("vhost=") != nil {
                 vhost = value
@@ -254,7 +259,8 @@ private struct Labels {
             } else if rest.after("ra_system=") != nil {
                 raftSystem = value
             }
-            rest = quoted.from(value.bytes.count + 1)
+            // Skip the value and its closing quotation mark.
+            rest = afterQuote.from(value.bytes.count + 1)
             rest = rest.after(",") ?? rest
         }
         count = Self.count(rest.from(1))
@@ -263,45 +269,47 @@ private struct Labels {
     /// Reads `vhost="…",queue="…"} number` of RabbitMQ 3.10, without escapes.
     init?(vhostFirst text: UnsafeRawBufferPointer) {
         let separator: StaticString = "\",queue=\""
-        guard let rest = text.after("vhost=\""), let end = rest.lastPlace(of: "\"} "),
-            let middle = (0..<end).first(where: { rest.before(end).from($0).after(separator) != nil })
+        guard let rest = text.after("vhost=\""), let closingQuote = rest.lastPosition(of: "\"} "),
+            let separatorStart = (0..<closingQuote).first(where: {
+                rest.before(closingQuote).from($0).after(separator) != nil
+            })
         else { return nil }
-        vhost = Value(bytes: rest.before(middle))
-        queue = Value(bytes: rest.before(end).from(middle + separator.utf8CodeUnitCount))
-        count = Self.count(rest.from(end + 2))
+        vhost = Value(bytes: rest.before(separatorStart))
+        queue = Value(bytes: rest.before(closingQuote).from(separatorStart + separator.utf8CodeUnitCount))
+        count = Self.count(rest.from(closingQuote + 2))
     }
 
     /// Reads `queue="…", vhost="…"} number` of LavinMQ 2.9, without escapes.
     init?(queueFirst text: UnsafeRawBufferPointer) {
         let separator: StaticString = "\", vhost=\""
-        guard let rest = text.after("queue=\""), let end = rest.lastPlace(of: "\"} "),
-            let middle = rest.before(end).lastPlace(of: separator)
+        guard let rest = text.after("queue=\""), let closingQuote = rest.lastPosition(of: "\"} "),
+            let separatorStart = rest.before(closingQuote).lastPosition(of: separator)
         else { return nil }
-        queue = Value(bytes: rest.before(middle))
-        vhost = Value(bytes: rest.before(end).from(middle + separator.utf8CodeUnitCount))
-        count = Self.count(rest.from(end + 2))
+        queue = Value(bytes: rest.before(separatorStart))
+        vhost = Value(bytes: rest.before(closingQuote).from(separatorStart + separator.utf8CodeUnitCount))
+        count = Self.count(rest.from(closingQuote + 2))
     }
 
     /// Reads a label's value up to its closing quotation mark. Returns nil for an unknown escape sequence, which shows
     /// that the broker does not escape names, so unescaping would produce a wrong name.
     private static func value(_ text: UnsafeRawBufferPointer) -> Value? {
-        guard let end = text.place(of: "\"") else { return nil }
-        if text.before(end).place(of: "\\") == nil { return Value(bytes: text.before(end)) }
-        var place = 0
-        while place < text.count, text[place] != UInt8(ascii: "\"") {
-            if text[place] == UInt8(ascii: "\\") {
-                place += 1
-                guard place < text.count, #"\"n"#.utf8.contains(text[place]) else { return nil }
+        guard let end = text.firstPosition(of: "\"") else { return nil }
+        if text.before(end).firstPosition(of: "\\") == nil { return Value(bytes: text.before(end)) }
+        var index = 0
+        while index < text.count, text[index] != UInt8(ascii: "\"") {
+            if text[index] == UInt8(ascii: "\\") {
+                index += 1
+                guard index < text.count, #"\"n"#.utf8.contains(text[index]) else { return nil }
             }
-            place += 1
+            index += 1
         }
-        return place < text.count ? Value(bytes: text.before(place), hasEscapes: true) : nil
+        return index < text.count ? Value(bytes: text.before(index), hasEscapes: true) : nil
     }
 
     /// Reads a space and a number. A time stamp may follow.
     private static func count(_ text: UnsafeRawBufferPointer) -> Int? {
         guard let rest = text.after(" ") else { return nil }
-        let word = String(decoding: rest.before(rest.place(of: " ") ?? rest.count), as: UTF8.self)
+        let word = String(decoding: rest.before(rest.firstPosition(of: " ") ?? rest.count), as: UTF8.self)
         return QueueCounts.count(Int(word) ?? Double(word).flatMap { Int(exactly: $0) })
     }
 }
@@ -316,12 +324,12 @@ extension UnsafeRawBufferPointer {
 
     fileprivate func from(_ start: Int) -> Self { Self(rebasing: self[start...]) }
 
-    fileprivate func place(of letter: Unicode.Scalar) -> Int? {
+    fileprivate func firstPosition(of letter: Unicode.Scalar) -> Int? {
         guard let start = baseAddress, let found = memchr(start, Int32(letter.value), count) else { return nil }
         return UnsafeRawPointer(found) - start
     }
 
-    fileprivate func lastPlace(of text: StaticString) -> Int? { indices.last { from($0).after(text) != nil } }
+    fileprivate func lastPosition(of text: StaticString) -> Int? { indices.last { from($0).after(text) != nil } }
 
     fileprivate func begins(with other: Self) -> Bool {
         guard let start = baseAddress, let wanted = other.baseAddress else { return other.isEmpty }

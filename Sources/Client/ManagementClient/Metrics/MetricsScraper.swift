@@ -41,7 +41,7 @@ final class MetricsScraper: Sendable {
     private let obstacle: RemoteEndpoint.Obstacle
     private let links = Mutex<[MetricsAddresses.Target: Link]>([:])
     /// The node that has last answered at each address.
-    private let places = Mutex<[MetricsAddresses.Target: String]>([:])
+    private let nodesByTarget = Mutex<[MetricsAddresses.Target: String]>([:])
 
     init(
         _ addresses: MetricsAddresses, management: EndpointURL, tls: TLSConfiguration, proxies: ProxyRules,
@@ -99,12 +99,13 @@ final class MetricsScraper: Sendable {
     func readings(
         _ family: MetricsReader.Family, on nodes: [String], _ overview: Overview, vhosts: Set<ExactName>
     ) async -> [NodeMetrics] {
-        let known = places.withLock { $0 }
-        let targets = addresses.targets(overview, from: management).filter {
-            ($0.node ?? known[$0]).map(nodes.contains) ?? true
+        let knownNodes = nodesByTarget.withLock { $0 }
+        let targets = addresses.targets(overview, from: management).filter { target in
+            guard let node = target.node ?? knownNodes[target] else { return true }
+            return nodes.contains(node)
         }
-        return await ask(targets, family, overview, vhosts: vhosts, only: nil).compactMap { try? $0.get() }
-            .filter { $0.node.map(nodes.contains) == true }
+        let results = await ask(targets, family, overview, vhosts: vhosts, only: nil)
+        return results.compactMap { try? $0.get() }.filter { $0.node.map(nodes.contains) == true }
     }
 
     /// The quorum queues in all vhosts, according to the first node that reports any. This works without an overview.
@@ -132,10 +133,11 @@ final class MetricsScraper: Sendable {
         let reader = MetricsReader(family, vhosts: vhosts, hasEscapes: !isRabbitMQ310)
         let nodes = overview.listeningNodes
         return await withTaskGroup(of: (Int, Result<NodeMetrics, Failure>).self) { group in
-            for (place, target) in targets.enumerated() {
-                group.addTask { (place, await self.ask(target, among: nodes, with: reader, only: vhost)) }
+            for (index, target) in targets.enumerated() {
+                group.addTask { (index, await self.ask(target, among: nodes, with: reader, only: vhost)) }
             }
-            return await group.reduce(into: []) { $0.append($1) }.sorted { $0.0 < $1.0 }.map(\.1)
+            let indexedResults = await group.reduce(into: []) { $0.append($1) }
+            return indexedResults.sorted { $0.0 < $1.0 }.map(\.1)
         }
     }
 
@@ -144,10 +146,11 @@ final class MetricsScraper: Sendable {
     private func absent(
         of nodes: [String], _ readings: [NodeMetrics], _ failures: [QueueCounts.Missing]
     ) -> [QueueCounts.Missing] {
-        let other =
+        let fallbackReason =
             addresses.named.isEmpty ? "it has no Prometheus listener" : failures.first?.reason ?? "no URL points to it"
-        return nodes.filter { node in !readings.contains { $0.node == node } }.map { node in
-            failures.first { $0.node == node } ?? .init(node: node, reason: other)
+        let silentNodes = nodes.filter { node in !readings.contains { $0.node == node } }
+        return silentNodes.map { node in
+            failures.first { $0.node == node } ?? .init(node: node, reason: fallbackReason)
         }
     }
 
@@ -160,26 +163,27 @@ final class MetricsScraper: Sendable {
         case .open(let transport)?: transports = [.success(transport)]
         default: transports = target.urls.map { transport(to: $0) }
         }
-        let began = ContinuousClock.now
-        var first: Failure?
+        let startedAt = ContinuousClock.now
+        var firstFailure: Failure?
         for candidate in transports {
             do throws(Failure) {
                 let transport = try candidate.get()
                 let reading = try await Self.read(transport, with: reader, only: vhost)
                 // A load balancer, a tunnel or a guessed host may lead to another node, or to another broker.
-                let wanted = target.node.map { [$0] } ?? nodes
-                guard wanted.isEmpty || wanted.contains(where: { $0 == reading.node }) else {
+                let expectedNodes = target.node.map { [$0] } ?? nodes
+                guard expectedNodes.isEmpty || expectedNodes.contains(where: { $0 == reading.node }) else {
                     throw Failure(reason: "\(transport.address) belongs to \(reading.node ?? "another broker")")
                 }
                 links.withLock { $0[target] = .open(transport) }
-                places.withLock { $0[target] = reading.node }
+                nodesByTarget.withLock { $0[target] = reading.node }
                 return .success(reading)
             } catch {
-                first = first ?? error
+                firstFailure = firstFailure ?? error
             }
         }
-        let failure = first ?? Failure(reason: "it has no address")
-        links.withLock { $0[target] = .now - began > Self.quickFailure ? .silent(failure, since: .now) : nil }
+        let failure = firstFailure ?? Failure(reason: "it has no address")
+        let wasSlow = .now - startedAt > Self.quickFailure
+        links.withLock { $0[target] = wasSlow ? .silent(failure, since: .now) : nil }
         return .failure(failure)
     }
 
@@ -236,18 +240,19 @@ extension QueueCounts {
     init(_ readings: [MetricsScraper.NodeMetrics], missing: [Missing] = []) {
         var entries = readings.first?.entries ?? []
         if readings.count > 1 {
-            var places = Dictionary(uniqueKeysWithValues: entries.enumerated().lazy.map { ($1.id, $0) })
+            var indexByID = Dictionary(uniqueKeysWithValues: entries.enumerated().lazy.map { ($1.id, $0) })
             for entry in readings.dropFirst().lazy.flatMap(\.entries) {
-                if let place = places[entry.id] {
+                if let index = indexByID[entry.id] {
                     // Keep the entry with the higher weight, and add the other entry's delivery counters to it, because
                     // each node counts only the deliveries to its own clients.
-                    let other = entry.weight > entries[place].weight ? exchange(&entries[place], with: entry) : entry
-                    if let delivered = other.delivered {
-                        entries[place].delivered = (entries[place].delivered ?? 0) &+ delivered
-                        entries[place].settled = (entries[place].settled ?? 0) &+ (other.settled ?? 0)
+                    var lighterEntry = entry
+                    if entry.weight > entries[index].weight { swap(&entries[index], &lighterEntry) }
+                    if let delivered = lighterEntry.delivered {
+                        entries[index].delivered = (entries[index].delivered ?? 0) &+ delivered
+                        entries[index].settled = (entries[index].settled ?? 0) &+ (lighterEntry.settled ?? 0)
                     }
                 } else {
-                    places[entry.id] = entries.count
+                    indexByID[entry.id] = entries.count
                     entries.append(entry)
                 }
             }
@@ -265,7 +270,12 @@ extension QueueCounts.Entry {
     /// Ranks the entries of nodes that report the same queue; the highest wins. A leader ranks above a follower.
     /// RabbitMQ 3 does not say which node leads, so there the larger message count wins, to avoid understating what a
     /// purge would delete.
-    fileprivate var weight: Int { node == nil ? -2 : (ready ?? -1) + (unacknowledged ?? 0) }
+    fileprivate var weight: Int {
+        let followerWeight = -2
+        let unknownCountWeight = -1
+        guard node != nil else { return followerWeight }
+        return (ready ?? unknownCountWeight) + (unacknowledged ?? 0)
+    }
 }
 
 extension EndpointError {

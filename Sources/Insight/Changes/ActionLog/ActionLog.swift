@@ -32,19 +32,19 @@ package struct ActionLog: Sendable {
         let size = try handle.seekToEnd()
         try handle.seek(toOffset: size - min(size, Self.readBytes))
         let text = try handle.readToEnd() ?? Data()
-        var unfinished: [ActionRecord] = []
+        var unfinishedMoves: [ActionRecord] = []
         for line in text.split(separator: UInt8(ascii: "\n")) {
             // Skip lines that do not decode: the first may be truncated, and other versions of Warren write other
             // fields.
             guard let record = try? JSONDecoder().decode(ActionRecord.self, from: line), record.isMove else { continue }
-            unfinished.removeAll { $0.process == record.process }
-            if record.outcome == .requested { unfinished.append(record) }
+            unfinishedMoves.removeAll { $0.process == record.process }
+            if record.outcome == .requested { unfinishedMoves.append(record) }
         }
         // This process has not started a move yet, so a move with its process id belongs to an earlier process. That is
         // common in a container, where the id is always the same.
-        let interrupted = unfinished.filter { $0.process == getpid() || Self.hasEnded($0.process) }
-        for record in interrupted { try append(record.interrupted(at: Date())) }
-        return interrupted
+        let interruptedMoves = unfinishedMoves.filter { $0.process == getpid() || Self.hasEnded($0.process) }
+        for record in interruptedMoves { try append(record.interrupted(at: Date())) }
+        return interruptedMoves
     }
 
     /// Signal 0 only checks whether a process exists.

@@ -46,25 +46,27 @@ extension ActionLog {
         try append(record)
         let outcome: Result<Value, EndpointError>
         do { outcome = .success(try await run()) } catch let error as EndpointError { outcome = .failure(error) }
-        var ended = record
-        ended.end(with: outcome.map(result), at: Date())
-        try append(ended)
+        var endRecord = record
+        endRecord.end(with: outcome.map(result), at: Date())
+        try append(endRecord)
         return try outcome.get()
     }
 
     package func record(_ order: MoveOrder, at endpoint: String, _ run: () async throws -> MoveTally) async throws
         -> MoveTally
     {
-        let begin = ActionRecord(
+        let startRecord = ActionRecord(
             action: order.verbs.plain, kind: "queue", target: order.from, settings: order.logged, endpoint: endpoint,
             time: Date())
-        return try await record(begin, result: { .moved($0, by: order) }, run)
+        return try await record(startRecord, result: { .moved($0, by: order) }, run)
     }
 
     /// The directory for copies of a broker's messages. Each broker has its own, so that no copy is restored to another
     /// one by mistake. `broker` is the name of its context, or its first address.
     package func copies(of broker: String) -> String {
-        let name = broker.asFileName.exact == broker.exact ? broker : "\(broker.asFileName)-\(broker.stableHash)"
+        // Different names may map to the same file name, so add a hash if the name had to be changed.
+        let isValidFileName = broker.asFileName.exact == broker.exact
+        let name = isValidFileName ? broker : "\(broker.asFileName)-\(broker.stableHash)"
         return file.deletingLastPathComponent().appending(path: "copies/\(name)").path(percentEncoded: false)
     }
 

@@ -123,19 +123,22 @@ extension BrokerDefinitions {
     /// The items by their IDs. If two have the same ID, the last one wins. If `vhost` is given, all queues, exchanges,
     /// bindings, policies and parameters are placed in it.
     package func items(in vhost: String? = nil) -> [Definition.ID: Definition] {
-        var all = (vhosts ?? []).flatMap(Definition.of) + (users ?? []).flatMap { Definition.of(withAlgorithm($0)) }
-        all += (permissions ?? []).map(Definition.of) + (topicPermissions ?? []).map(Definition.of)
-        all += (globalParameters ?? []).filter { !Self.ownParameters.contains($0.name) }.map(Definition.of)
-        all += (parameters ?? []).flatMap { Definition.of($0, in: vhost ?? $0.vhost) }
-        all += (policies ?? []).map { Definition.of($0, in: vhost ?? $0.vhost) }
-        all += (exchanges ?? []).filter { !$0.isReserved }.map { Definition.of(exchange: $0, in: vhost ?? $0.vhost) }
-        all += (queues ?? []).filter { !$0.isReserved }.map { Definition.of(queue: $0, in: vhost ?? $0.vhost) }
-        let importable = (bindings ?? []).filter { binding in
+        var allItems =
+            (vhosts ?? []).flatMap(Definition.of) + (users ?? []).flatMap { Definition.of(withAlgorithm($0)) }
+        allItems += (permissions ?? []).map(Definition.of) + (topicPermissions ?? []).map(Definition.of)
+        allItems += (globalParameters ?? []).filter { !Self.ownParameters.contains($0.name) }.map(Definition.of)
+        allItems += (parameters ?? []).flatMap { Definition.of($0, in: vhost ?? $0.vhost) }
+        allItems += (policies ?? []).map { Definition.of($0, in: vhost ?? $0.vhost) }
+        allItems += (exchanges ?? []).filter { !$0.isReserved }.map {
+            Definition.of(exchange: $0, in: vhost ?? $0.vhost)
+        }
+        allItems += (queues ?? []).filter { !$0.isReserved }.map { Definition.of(queue: $0, in: vhost ?? $0.vhost) }
+        let importableBindings = (bindings ?? []).filter { binding in
             let leadsToReservedQueue = binding.destinationType == .queue && binding.destination.hasPrefix("amq.")
             return !binding.source.isEmpty && !leadsToReservedQueue
         }
-        all += importable.map { Definition.of($0, in: vhost ?? $0.vhost) }
-        return Dictionary(all.map { ($0.id, $0) }) { $1 }
+        allItems += importableBindings.map { Definition.of($0, in: vhost ?? $0.vhost) }
+        return Dictionary(allItems.map { ($0.id, $0) }, uniquingKeysWith: { _, last in last })
     }
 
     /// Marks a user's hash as MD5 if the export is from before RabbitMQ 3.6, which had only that algorithm and did not
@@ -167,10 +170,10 @@ extension Definition {
                 vhost.defaultQueueType == "classic" ? nil : vhost.defaultQueueType.map(JSONValue.string)
             ),
         ]
-        return [Definition(ID(.vhost, vhost.name), [:], .setting(.vhost(vhost)))]
-            + settings.filter { $1 != nil }.map {
-                Definition(ID(.vhostSetting, vhost.name, $0), ["value": $1], .setting(.vhost(vhost)))
-            }
+        let settingItems = settings.filter { _, value in value != nil }.map { name, value in
+            Definition(ID(.vhostSetting, vhost.name, name), ["value": value], .setting(.vhost(vhost)))
+        }
+        return [Definition(ID(.vhost, vhost.name), [:], .setting(.vhost(vhost)))] + settingItems
     }
 
     /// The items for a user and the user's limits. The password hash is not compared, because it is salted and so
@@ -178,12 +181,14 @@ extension Definition {
     fileprivate static func of(_ user: UserInfo) -> [Definition] {
         let hasPassword = user.password != nil || !user.passwordHash.isEmpty
         let fields = ["tags": words(user.tags), "login": hasPassword ? "with a password" : "without a password"]
-        return [Definition(ID(.user, nil, user.name), fields, .setting(.user(user)))]
-            + user.limits.sorted { $0.key < $1.key }.filter { $0.value >= 0 }.map { name, value in
-                let limit = LimitInfo(owner: user.name, name: name, value: value)
-                return Definition(
-                    ID(.userLimit, nil, user.name, name), ["value": .integer(value)], .setting(.userLimit(limit)))
-            }
+        // A negative value means that there is no limit.
+        let limits = user.limits.sorted { $0.key < $1.key }.filter { $0.value >= 0 }
+        let limitItems = limits.map { name, value in
+            let limit = LimitInfo(owner: user.name, name: name, value: value)
+            return Definition(
+                ID(.userLimit, nil, user.name, name), ["value": .integer(value)], .setting(.userLimit(limit)))
+        }
+        return [Definition(ID(.user, nil, user.name), fields, .setting(.user(user)))] + limitItems
     }
 
     fileprivate static func of(_ permission: PermissionInfo) -> Definition {
@@ -219,14 +224,15 @@ extension Definition {
                 Definition(ID(.parameter, vhost, parameter.component, parameter.name), fields, .parameter(parameter))
             ]
         }
-        return settings.vhostLimits.filter { $0.value >= 0 }.map { limit in
+        let limitItems = settings.vhostLimits.filter { $0.value >= 0 }.map { limit in
             Definition(
                 ID(.vhostSetting, vhost, limit.name), ["value": .integer(limit.value)], .setting(.vhostLimit(limit)))
         }
-            + settings.operatorPolicies.map { policy in
-                let fields = of(BrokerDefinitions.Policy(policy), in: vhost).fields
-                return Definition(ID(.operatorPolicy, vhost, policy.name), fields, .setting(.operatorPolicy(policy)))
-            }
+        let policyItems = settings.operatorPolicies.map { policy in
+            let fields = of(BrokerDefinitions.Policy(policy), in: vhost).fields
+            return Definition(ID(.operatorPolicy, vhost, policy.name), fields, .setting(.operatorPolicy(policy)))
+        }
+        return limitItems + policyItems
     }
 
     fileprivate static func of(_ policy: BrokerDefinitions.Policy, in vhost: String?) -> Definition {
@@ -235,12 +241,13 @@ extension Definition {
         // LavinMQ imports no policy without these fields.
         policy.appliesTo = policy.appliesTo ?? "all"
         policy.priority = policy.priority ?? 0
-        let own: [String: JSONValue?] = [
+        let policyFields: [String: JSONValue?] = [
             "pattern": .string(policy.pattern), "apply-to": policy.appliesTo.map(JSONValue.string),
             "priority": policy.priority.map(JSONValue.integer),
         ]
         return Definition(
-            ID(.policy, vhost, policy.name), own.merging(policy.definition) { own, _ in own }, .policy(policy))
+            ID(.policy, vhost, policy.name), policyFields.merging(policy.definition) { policyField, _ in policyField },
+            .policy(policy))
     }
 
     fileprivate static func of(exchange: BrokerDefinitions.Declaration, in vhost: String?) -> Definition {
@@ -253,10 +260,10 @@ extension Definition {
     fileprivate static func of(queue: BrokerDefinitions.Declaration, in vhost: String?) -> Definition {
         var queue = queue
         queue.vhost = vhost
-        var compared = queue
-        compared.type = queue.queueType
-        compared.arguments["x-queue-type"] = nil
-        return Definition(ID(.queue, vhost, queue.name), fields(compared), .queue(queue))
+        var normalizedQueue = queue
+        normalizedQueue.type = queue.queueType
+        normalizedQueue.arguments["x-queue-type"] = nil
+        return Definition(ID(.queue, vhost, queue.name), fields(normalizedQueue), .queue(queue))
     }
 
     fileprivate static func of(_ binding: BrokerDefinitions.Binding, in vhost: String?) -> Definition {

@@ -55,50 +55,54 @@ extension DefinitionsComparison {
     /// - Throws: The error of the first request that fails.
     package func send(to endpoint: any Inspecting) async throws(EndpointError) {
         let endpoint = try endpoint.configuring
-        let sent = differences.filter(\.isSent)
-        var first = vhosts(sent.map(\.item)).map(Setting.vhost)
-        var last = [Setting]()
-        var rest = BrokerDefinitions()
-        var policies = [Int: BrokerDefinitions]()
+        let sentDifferences = differences.filter(\.isSent)
+        var earlySettings = vhosts(sentDifferences.map(\.item)).map(Setting.vhost)
+        var lateSettings = [Setting]()
+        var mainImport = BrokerDefinitions()
+        var policiesByPriority = [Int: BrokerDefinitions]()
         var operatorPolicies = [PolicyInfo]()
-        var parameters = BrokerDefinitions()
-        for difference in sent {
+        var parameterImport = BrokerDefinitions()
+        for difference in sentDifferences {
             switch difference.item.content {
             case .setting(.vhost): break
-            case .setting(.user(let user)) where user.name.exact != broker.user?.name.exact: first.append(.user(user))
-            case .setting(.permission(let permission)): rest.permissions.add(permission)
-            case .setting(.topicPermission(let permission)): rest.topicPermissions.add(permission)
-            case .setting(.globalParameter(let parameter)): rest.globalParameters.add(parameter)
+            case .setting(.user(let user)) where user.name.exact != broker.user?.name.exact:
+                earlySettings.append(.user(user))
+            case .setting(.permission(let permission)): mainImport.permissions.add(permission)
+            case .setting(.topicPermission(let permission)): mainImport.topicPermissions.add(permission)
+            case .setting(.globalParameter(let parameter)): mainImport.globalParameters.add(parameter)
             case .setting(.operatorPolicy(let policy)): operatorPolicies.append(policy)
             // Set limits last, so that they cannot make the broker refuse the queues of this import.
-            case .setting(let setting): last.append(setting)
-            case .parameter(let parameter): parameters.parameters.add(parameter)
-            case .policy(let policy): policies[policy.priority ?? 0, default: BrokerDefinitions()].policies.add(policy)
-            case .exchange(let exchange): rest.exchanges.add(exchange)
-            case .queue(let queue): rest.queues.add(queue)
-            case .binding(let binding): rest.bindings.add(binding)
+            case .setting(let setting): lateSettings.append(setting)
+            case .parameter(let parameter): parameterImport.parameters.add(parameter)
+            case .policy(let policy):
+                policiesByPriority[policy.priority ?? 0, default: BrokerDefinitions()].policies.add(policy)
+            case .exchange(let exchange): mainImport.exchanges.add(exchange)
+            case .queue(let queue): mainImport.queues.add(queue)
+            case .binding(let binding): mainImport.bindings.add(binding)
             }
         }
-        try await endpoint.set(first)
+        try await endpoint.set(earlySettings)
         // Send policies in order of descending priority. Otherwise a limit in a lower-priority policy would briefly
         // apply to queues that it is not meant for.
-        for part in [rest] + policies.sorted(by: { $0.key > $1.key }).map(\.value) where part != BrokerDefinitions() {
+        let policyImports = policiesByPriority.sorted { $0.key > $1.key }.map(\.value)
+        for part in [mainImport] + policyImports where part != BrokerDefinitions() {
             try await endpoint.add(part, vhost: nil)
         }
         try await endpoint.set(operatorPolicies.sorted { $0.priority > $1.priority }.map(Setting.operatorPolicy))
-        if parameters.parameters != nil { try await endpoint.add(parameters, vhost: nil) }
+        if parameterImport.parameters != nil { try await endpoint.add(parameterImport, vhost: nil) }
         // Change the current user last, because the broker may refuse every request after that.
-        try await endpoint.set(last.filter { $0.id.kind != .user } + last.filter { $0.id.kind == .user })
+        try await endpoint.set(
+            lateSettings.filter { $0.id.kind != .user } + lateSettings.filter { $0.id.kind == .user })
     }
 
     /// The vhosts that are new or have a changed setting, each including its unchanged settings.
-    private func vhosts(_ sent: [Definition]) -> [VhostMetadata] {
+    private func vhosts(_ sentItems: [Definition]) -> [VhostMetadata] {
         var vhosts: [ExactName: VhostMetadata] = [:]
-        for item in sent {
+        for item in sentItems {
             guard case .setting(.vhost(let source)) = item.content else { continue }
             var vhost = VhostMetadata(name: source.name)
-            if case .setting(.vhost(let stored))? = present[Definition.ID(.vhost, source.name)]?.content {
-                vhost = stored
+            if case .setting(.vhost(let storedVhost))? = present[Definition.ID(.vhost, source.name)]?.content {
+                vhost = storedVhost
             }
             vhost = vhosts[source.name.exact] ?? vhost
             switch item.id.names.first {

@@ -55,26 +55,31 @@ package struct DefinitionsComparison: Hashable, Sendable {
         self.request = request
         self.broker = broker
         present = here.definitions.items()
-        let unexported = (here.unexportedUsers + request.source.unexportedUsers).distinctNames
-        unexportedUsers = unexported
-        let wanted = source.items(in: source.areOfOneVhost ? request.vhost : nil)
-        let ids = Set(wanted.keys).union(present.keys.filter { source.has($0.kind) })
-            .filter { request.vhost == nil || $0.vhost.exact == request.vhost.exact }.sorted()
-        if let vhost = request.vhost, ids.allSatisfy({ wanted[$0] == nil }) {
+        let skippedUsers = (here.unexportedUsers + request.source.unexportedUsers).distinctNames
+        unexportedUsers = skippedUsers
+        let sourceItems = source.items(in: source.areOfOneVhost ? request.vhost : nil)
+        let comparableBrokerIDs = present.keys.filter { source.has($0.kind) }
+        let allIDs = Set(sourceItems.keys).union(comparableBrokerIDs)
+        let ids = allIDs.filter { request.vhost == nil || $0.vhost.exact == request.vhost.exact }.sorted()
+        if let vhost = request.vhost, ids.allSatisfy({ sourceItems[$0] == nil }) {
             throw .notBegun("the comparison", reason: "\(request.source.name) has nothing in vhost '\(vhost)'")
         }
         // In the order of the IDs, each item comes after those that it depends on.
-        var added: [Definition.ID: Definition] = [:]
-        for id in ids where (wanted[id] ?? present[id])?.user.map(unexported.contains(name:)) != true {
+        var sentItems: [Definition.ID: Definition] = [:]
+        for id in ids {
+            let user = (sourceItems[id] ?? present[id])?.user
+            if let user, skippedUsers.contains(name: user) { continue }
             var old = present[id]
-            var new = wanted[id]
-            adjust(&old, &new, added)
+            var new = sourceItems[id]
+            adjust(&old, &new, sentItems)
             guard var difference = Difference(here: old, source: new) else {
                 equalCount += 1
                 continue
             }
-            if difference.isSent, let reason = obstacle(to: difference, added) { difference.verdict = .blocked(reason) }
-            if difference.isSent { added[id] = new }
+            if difference.isSent, let reason = obstacle(to: difference, sentItems) {
+                difference.verdict = .blocked(reason)
+            }
+            if difference.isSent { sentItems[id] = new }
             differences.append(difference)
         }
         differences.sort { ($0.verdict.label.rank, $0.item.id) < ($1.verdict.label.rank, $1.item.id) }
@@ -118,7 +123,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
     }
 
     /// Why an import cannot make a difference go away; nil if it can.
-    private func obstacle(to difference: Difference, _ sent: [Definition.ID: Definition]) -> String? {
+    private func obstacle(to difference: Difference, _ sentItems: [Definition.ID: Definition]) -> String? {
         let item = difference.item
         let id = difference.item.id
         if difference.isInBoth, id.kind == .queue || id.kind == .exchange {
@@ -129,16 +134,18 @@ package struct DefinitionsComparison: Hashable, Sendable {
             return "the management API cannot address this name"
         }
         if let lack = lack(of: item) { return "\(broker.productTitle) \(lack)" }
-        var needed = id.vhost.isEmpty || id.kind == .vhost ? [] : [Definition.ID(.vhost, id.vhost)]
-        if let user = item.user, id.kind != .user { needed.append(Definition.ID(.user, nil, user)) }
+        let needsVhost = !id.vhost.isEmpty && id.kind != .vhost
+        var prerequisites = needsVhost ? [Definition.ID(.vhost, id.vhost)] : []
+        if let user = item.user, id.kind != .user { prerequisites.append(Definition.ID(.user, nil, user)) }
         if case .binding(let binding) = item.content {
             let kind: Definition.Kind = binding.destinationType == .queue ? .queue : .exchange
-            needed += [
+            prerequisites += [
                 Definition.ID(.exchange, id.vhost, binding.source), Definition.ID(kind, id.vhost, binding.destination),
             ]
             .filter { !$0.names[0].hasPrefix("amq.") }
         }
-        return needed.first { present[$0] == nil && sent[$0] == nil }.map {
+        let missingID = prerequisites.first { present[$0] == nil && sentItems[$0] == nil }
+        return missingID.map {
             "\($0.kind.noun) \($0.names.first ?? $0.vhost) would be missing"
         }
     }

@@ -42,8 +42,8 @@ package struct DefinitionsSource: Hashable, Sendable {
         // RabbitMQ 3.10 exports only the names of vhosts.
         source.definitions.vhosts = settings.vhosts
         source.definitions.topicPermissions = source.definitions.topicPermissions ?? []
-        let exported = Set((source.definitions.users ?? []).map(\.name.exact))
-        source.unexportedUsers = settings.users.map(\.name).filter { !exported.contains($0.exact) }
+        let exportedUsers = Set((source.definitions.users ?? []).map(\.name.exact))
+        source.unexportedUsers = settings.users.map(\.name).filter { !exportedUsers.contains($0.exact) }
         return source
     }
 
@@ -64,7 +64,7 @@ package struct DefinitionsSource: Hashable, Sendable {
     /// LavinMQ names the vhost even when it exports only one.
     private var withoutVhosts: DefinitionsSource {
         func clear<Item>(_ items: inout [Item]?, _ vhost: WritableKeyPath<Item, String?>) {
-            for place in (items ?? []).indices { items?[place][keyPath: vhost] = nil }
+            for index in (items ?? []).indices { items?[index][keyPath: vhost] = nil }
         }
         var source = self
         clear(&source.definitions.queues, \.vhost)
@@ -79,16 +79,16 @@ package struct DefinitionsSource: Hashable, Sendable {
         // Add the internal exchanges, because RabbitMQ 4.3 and LavinMQ export their bindings but not the exchanges.
         // Skip those that federation and LavinMQ's MQTT support declare by themselves.
         let pluginTypes: [String?] = ["x-federation-upstream", "mqtt"]
-        let exported = Set((definitions.exchanges ?? []).map { [$0.vhost?.exact, $0.name.exact] })
-        let missing = exchanges.filter { $0.internal == true && !pluginTypes.contains($0.type) }.map { exchange in
+        let exportedExchanges = Set((definitions.exchanges ?? []).map { [$0.vhost?.exact, $0.name.exact] })
+        let internalExchanges = exchanges.filter { $0.internal == true && !pluginTypes.contains($0.type) }
+        let declarations = internalExchanges.map { exchange in
             BrokerDefinitions.Declaration(
                 vhost: namesVhosts ? exchange.vhost : nil, name: exchange.name, type: exchange.type,
                 durable: exchange.durable == true, autoDelete: exchange.autoDelete == true, internal: true,
                 arguments: exchange.arguments)
         }
-        definitions.exchanges =
-            ((definitions.exchanges ?? []) + missing.filter { !exported.contains([$0.vhost?.exact, $0.name.exact]) })
-            .filter { !$0.isReserved }
+        let missingExchanges = declarations.filter { !exportedExchanges.contains([$0.vhost?.exact, $0.name.exact]) }
+        definitions.exchanges = ((definitions.exchanges ?? []) + missingExchanges).filter { !$0.isReserved }
         // An existing queue without a type is classic. Say so explicitly, because in a file a missing type means the
         // vhost's default type.
         definitions.queues = definitions.queues?.map { queue in
@@ -97,11 +97,11 @@ package struct DefinitionsSource: Hashable, Sendable {
             return queue
         }
         // LavinMQ exports the bindings of the default exchange and of exclusive queues, which no broker can import.
-        let queues = Set((definitions.queues ?? []).map { [$0.vhost?.exact, $0.name.exact] })
+        let exportedQueues = Set((definitions.queues ?? []).map { [$0.vhost?.exact, $0.name.exact] })
         definitions.bindings = definitions.bindings?.filter { binding in
             guard !binding.source.isEmpty else { return false }
             return binding.destinationType == .exchange
-                || queues.contains([binding.vhost?.exact, binding.destination.exact])
+                || exportedQueues.contains([binding.vhost?.exact, binding.destination.exact])
         }
     }
 

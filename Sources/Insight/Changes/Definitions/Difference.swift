@@ -52,16 +52,17 @@ package struct Difference: Hashable, Sendable {
             }
         let old = here?.fields ?? [:]
         let new = source?.fields ?? [:]
-        fields = Set(old.keys).union(new.keys).sorted().filter { old[$0] != new[$0] }.map { name in
-            let shownOld = Self.shown(old[name], name)
-            let shownNew = Self.shown(new[name], name)
-            guard shownOld == shownNew else { return Field(name: name, here: shownOld, source: shownNew) }
+        let changedNames = Set(old.keys).union(new.keys).sorted().filter { old[$0] != new[$0] }
+        fields = changedNames.map { name in
+            let oldText = Self.shown(old[name], name)
+            let newText = Self.shown(new[name], name)
+            guard oldText == newText else { return Field(name: name, here: oldText, source: newText) }
             // The values look the same, as 5 and "5" do, or differ only in what is hidden.
-            let typedOld = old[name]?.hidingPasswords.json
-            let typedNew = new[name]?.hidingPasswords.json
-            return typedOld == typedNew || JSONValue.isSecret(name)
-                ? Field(name: name, here: shownOld, source: "a different password")
-                : Field(name: name, here: typedOld, source: typedNew)
+            let oldJSON = old[name]?.hidingPasswords.json
+            let newJSON = new[name]?.hidingPasswords.json
+            return oldJSON == newJSON || JSONValue.isSecret(name)
+                ? Field(name: name, here: oldText, source: "a different password")
+                : Field(name: name, here: oldJSON, source: newJSON)
         }
     }
 
@@ -79,8 +80,8 @@ package struct Difference: Hashable, Sendable {
         fields.map { field in
             let name = field.name == "value" ? nil : field.name
             guard isInBoth else { return (name.map { "\($0)=" } ?? "") + (field.source ?? field.here ?? "") }
-            let unset = field.name == "durable" ? "true" : "not set"
-            return (name.map { "\($0): " } ?? "") + "\(field.here ?? unset) → \(field.source ?? unset)"
+            let defaultText = field.name == "durable" ? "true" : "not set"
+            return (name.map { "\($0): " } ?? "") + "\(field.here ?? defaultText) → \(field.source ?? defaultText)"
         }.joined(separator: isInBoth ? "; " : " ")
     }
 

@@ -34,10 +34,12 @@ package struct Preferences: Hashable, Sendable, Codable {
     /// each other's choices.
     package mutating func apply(changesFrom old: Preferences, to new: Preferences) {
         if new.theme != old.theme { theme = new.theme }
-        for (broker, muted) in new.mutes ?? [:] {
-            var saved = mutes?[broker] ?? Mutes()
-            saved.apply(changesFrom: old.mutes?[broker] ?? Mutes(), to: muted)
-            mutes = [broker: saved].merging(mutes ?? [:]) { own, _ in own }
+        for (broker, newMutes) in new.mutes ?? [:] {
+            var savedMutes = mutes?[broker] ?? Mutes()
+            savedMutes.apply(changesFrom: old.mutes?[broker] ?? Mutes(), to: newMutes)
+            var allMutes = mutes ?? [:]
+            allMutes[broker] = savedMutes
+            mutes = allMutes
         }
         for panel in Set([old, new].flatMap { Array($0.columns.keys) + $0.orders.keys }) {
             if new.columns[panel] != old.columns[panel] { columns[panel] = new.columns[panel] }

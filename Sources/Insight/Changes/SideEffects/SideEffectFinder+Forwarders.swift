@@ -42,10 +42,10 @@ extension SideEffectFinder {
         edits.parameters.append(parameter)
         switch component {
         case Forwarders.shovelComponent:
-            let old = forwarders.shovels.filter { $0.id == id }
-            try stop(old)
+            let oldShovels = forwarders.shovels.filter { $0.id == id }
+            try stop(oldShovels)
             if let source = Forwarders(parameters: [parameter]).shovels.first?.source, source.isQueue,
-                source != old.first?.source
+                source != oldShovels.first?.source
             {
                 warn(.shovelDrains(source: source.title), of: id.name)
             }
@@ -57,12 +57,12 @@ extension SideEffectFinder {
     }
 
     private mutating func allLinks() throws(Part) -> [Forwarder] {
-        if let listed = try visibleForwarders().links { return listed }
-        var derived: [Forwarder] = []
+        if let reportedLinks = try visibleForwarders().links { return reportedLinks }
+        var derivedLinks: [Forwarder] = []
         for vhost in try topology.forwarders().vhostsWithUpstreams {
-            for exchange in try topology.exchanges(in: vhost) { derived += try links(of: exchange) }
+            for exchange in try topology.exchanges(in: vhost) { derivedLinks += try links(of: exchange) }
         }
-        return derived
+        return derivedLinks
     }
 
     private func links(of exchange: ExchangeInfo) throws(Part) -> [Forwarder] {
@@ -76,11 +76,11 @@ extension SideEffectFinder {
     /// (findings/operator-policy-deletes-federation-backlog.sh).
     mutating func findLinksWithNewPolicy(in vhost: String, before: PolicyIndex, after: PolicyIndex) throws(Part) {
         for exchange in try topology.exchanges(in: vhost) where exchange.policy != nil {
-            let differs = [false, true].contains {
-                before.matching(exchange.id, .exchange, isOperator: $0)
-                    != after.matching(exchange.id, .exchange, isOperator: $0)
+            let getsNewPolicy = [false, true].contains { isOperator in
+                before.matching(exchange.id, .exchange, isOperator: isOperator)
+                    != after.matching(exchange.id, .exchange, isOperator: isOperator)
             }
-            if differs { try stop(try links(of: exchange)) }
+            if getsNewPolicy { try stop(try links(of: exchange)) }
         }
     }
 
@@ -135,8 +135,8 @@ extension SideEffectFinder {
     /// Returns `end` if the changes delete a queue or exchange with its name and vhost; otherwise nil.
     private func deleted(_ end: Forwarder.End?) -> Forwarder.End? {
         guard let end else { return nil }
-        let deleted = end.isQueue ? edits.deletedQueues : edits.deletedExchanges
-        return deleted.contains(end.id) ? end : nil
+        let deletedIDs = end.isQueue ? edits.deletedQueues : edits.deletedExchanges
+        return deletedIDs.contains(end.id) ? end : nil
     }
 
     private func warning(for shovel: Forwarder, without target: Forwarder.End) -> SideEffects.Warning {
@@ -155,13 +155,13 @@ extension SideEffectFinder {
 
     mutating func findForwarders(ofDeletedVhost vhost: String) throws(Part) {
         for exchange in try topology.exchanges(in: vhost) { try stop(try links(of: exchange)) }
+        func isInDeletedVhost(_ end: Forwarder.End?) -> Bool {
+            end?.isLocal == true && end?.id.vhost.exact == vhost.exact
+        }
         for shovel in try topology.forwarders().shovels {
             if shovel.id.vhost.exact == vhost.exact {
-                let losesSource = shovel.source?.isLocal == true && shovel.source?.id.vhost.exact == vhost.exact
-                if !losesSource { try stop([shovel]) }
-            } else if [shovel.source, shovel.destination].contains(where: {
-                $0?.isLocal == true && $0?.id.vhost.exact == vhost.exact
-            }) {
+                if !isInDeletedVhost(shovel.source) { try stop([shovel]) }
+            } else if isInDeletedVhost(shovel.source) || isInDeletedVhost(shovel.destination) {
                 warn(.shovelStalls(target: "vhost \(vhost)"), of: shovel.id.name)
             }
         }

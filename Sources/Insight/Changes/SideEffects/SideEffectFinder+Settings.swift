@@ -36,16 +36,16 @@ extension SideEffectFinder {
 
     private mutating func limitWriting(by user: String, in vhost: String, to expression: String) throws(Part) {
         guard expression != ".*", try isConnected(user, to: vhost),
-            let old = try topology.permissions(in: vhost).first(where: { $0.user.exact == user.exact })
+            let oldPermission = try topology.permissions(in: vhost).first(where: { $0.user.exact == user.exact })
         else { return }
-        let names = try topology.exchanges(in: vhost).filter { $0.internal != true }.map {
+        let exchangeNames = try topology.exchanges(in: vhost).filter { $0.internal != true }.map {
             $0.name.isEmpty ? "amq.default" : $0.name
         }
         func permitted(by expression: String) throws -> Set<String> {
-            expression.isEmpty ? [] : Set(try names.filter(Pattern(expression).matches))
+            expression.isEmpty ? [] : Set(try exchangeNames.filter(Pattern(expression).matches))
         }
         do {
-            for name in try permitted(by: old.write).subtracting(permitted(by: expression)) {
+            for name in try permitted(by: oldPermission.write).subtracting(permitted(by: expression)) {
                 warn(.permissionWithdrawn(user: user), of: name)
             }
         } catch {

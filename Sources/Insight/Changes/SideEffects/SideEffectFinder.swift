@@ -133,20 +133,20 @@ struct SideEffectFinder {
     /// Removes bindings. An auto-delete exchange is deleted with the last binding that leads from it, which may in turn
     /// remove the last binding of another exchange.
     private mutating func remove(_ bindings: [BindingInfo]) throws(Part) {
-        var waiting = bindings
-        while !waiting.isEmpty {
-            let removed = waiting.filter { edits.removedBindings.insert($0).inserted }
-            effects.bindings += removed
-            waiting = []
-            for binding in removed where binding.arguments["x-stream-partition-order"] != nil {
+        var pendingBindings = bindings
+        while !pendingBindings.isEmpty {
+            let newlyRemoved = pendingBindings.filter { edits.removedBindings.insert($0).inserted }
+            effects.bindings += newlyRemoved
+            pendingBindings = []
+            for binding in newlyRemoved where binding.arguments["x-stream-partition-order"] != nil {
                 warn(.partition(superStream: binding.source), of: binding.destination)
             }
-            for id in Set(removed.map(\.sourceID)).sorted() where !edits.deletedExchanges.contains(id) {
+            for id in Set(newlyRemoved.map(\.sourceID)).sorted() where !edits.deletedExchanges.contains(id) {
                 guard let exchange = try topology.exchange(id), exchange.autoDelete == true,
                     edits.removedBindings.isSuperset(of: try topology.bindings(.fromExchange(id)))
                 else { continue }
                 effects.exchanges.append(exchange)
-                waiting += try delete(exchange: id)
+                pendingBindings += try delete(exchange: id)
             }
         }
     }
@@ -157,8 +157,8 @@ struct SideEffectFinder {
         // A consistent-hash exchange has one entry in its ring per destination, and the first unbind removes it even if
         // other bindings to that destination remain.
         guard try topology.exchange(binding.sourceID)?.type == "x-consistent-hash" else { return }
-        let others = try topology.bindings(.fromExchange(binding.sourceID)).filter { $0 != binding }
-        if others.contains(where: { $0.destinationScope == binding.destinationScope }) {
+        let otherBindings = try topology.bindings(.fromExchange(binding.sourceID)).filter { $0 != binding }
+        if otherBindings.contains(where: { $0.destinationScope == binding.destinationScope }) {
             warn(.starved(exchange: binding.source), of: binding.destination)
         }
     }
@@ -166,13 +166,13 @@ struct SideEffectFinder {
     /// Finds the queues and exchanges that still send to a deleted exchange.
     private mutating func findOrphans() throws(Part) {
         for vhost in Set(edits.deletedExchanges.map(\.vhost)).sorted() {
-            let deleted = edits.deletedExchanges
+            let deletedExchanges = edits.deletedExchanges
             func isDeleted(_ name: String?) -> Bool {
-                name.map { deleted.contains(ObjectID(vhost: vhost, name: $0)) } ?? false
+                name.map { deletedExchanges.contains(ObjectID(vhost: vhost, name: $0)) } ?? false
             }
-            for listed in try topology.queues(in: vhost) where !edits.deletedQueues.contains(listed.id) {
-                let target = try topology.settings(of: listed.id).flatMap({ QueueRules($0).deadLetterExchange })
-                if isDeleted(target) { warn(.deadLettersLost, of: listed.name) }
+            for queue in try topology.queues(in: vhost) where !edits.deletedQueues.contains(queue.id) {
+                let target = try topology.settings(of: queue.id).flatMap({ QueueRules($0).deadLetterExchange })
+                if isDeleted(target) { warn(.deadLettersLost, of: queue.name) }
             }
             for exchange in try topology.exchanges(in: vhost) where !isDeleted(exchange.name) {
                 if isDeleted(try topology.alternate(of: exchange)) { warn(.alternateLost, of: exchange.name) }
@@ -183,27 +183,31 @@ struct SideEffectFinder {
     // MARK: Connections
 
     private mutating func close(_ connections: [ConnectionInfo]) throws(Part) {
-        let names = Set(connections.map(\.name))
-        var returning: [(QueueID, [ConsumerInfo])] = []
+        let closedNames = Set(connections.map(\.name))
+        var cancelledByQueue: [(QueueID, [ConsumerInfo])] = []
         for vhost in Set(connections.compactMap(\.vhost)).sorted() {
-            let listed = try topology.consumers(in: vhost)
-            if listed == nil { effects.notChecked.insert("consumers (the broker does not list them)") }
-            let consumers = Dictionary(grouping: listed ?? [], by: \.queue)
+            let vhostConsumers = try topology.consumers(in: vhost)
+            if vhostConsumers == nil { effects.notChecked.insert("consumers (the broker does not list them)") }
+            let consumersByQueue = Dictionary(grouping: vhostConsumers ?? [], by: \.queue)
             for queue in try topology.queues(in: vhost) {
-                let all = consumers[queue.id] ?? []
-                let own = all.filter { $0.channelDetails?.connectionName.map(names.contains) == true }
-                if !own.isEmpty { returning.append((queue.id, own)) }
+                let queueConsumers = consumersByQueue[queue.id] ?? []
+                let cancelledConsumers = queueConsumers.filter {
+                    $0.channelDetails?.connectionName.map(closedNames.contains) == true
+                }
+                if !cancelledConsumers.isEmpty { cancelledByQueue.append((queue.id, cancelledConsumers)) }
                 if queue.exclusive == true {
-                    try delete(exclusive: queue, consumedBy: all, ifOwnerIsAmong: connections)
-                } else if queue.autoDelete == true, listed == nil || all.contains(where: \.hasUnknownConnection) {
+                    try delete(exclusive: queue, consumedBy: queueConsumers, ifOwnerIsAmong: connections)
+                } else if queue.autoDelete == true,
+                    vhostConsumers == nil || queueConsumers.contains(where: \.hasUnknownConnection)
+                {
                     warn(.unknownConsumers, of: queue.name)
-                } else if !own.isEmpty {
-                    try cancel(own, of: all.count, on: queue)
+                } else if !cancelledConsumers.isEmpty {
+                    try cancel(cancelledConsumers, of: queueConsumers.count, on: queue)
                 }
             }
         }
         try delete(queues: (effects.exclusiveQueues + effects.autoDeleteQueues).map(\.id))
-        for (id, consumers) in returning {
+        for (id, consumers) in cancelledByQueue {
             if !edits.deletedQueues.contains(id) { try warnOfDeliveries(to: consumers, from: id) }
             try requeue(heldBy: consumers.filter { $0.ackRequired != false }, in: id)
         }
@@ -235,13 +239,13 @@ struct SideEffectFinder {
         }
     }
 
-    /// Records what happens to an auto-delete or expiring queue if the cancelled consumers (`own`) are its last ones.
-    /// `listed` is the number of consumers that the broker lists for it.
-    private mutating func cancel(_ own: [ConsumerInfo], of listed: Int, on queue: QueueInfo) throws(Part) {
+    /// Records what happens to an auto-delete or expiring queue if the cancelled `consumers` are its last ones.
+    /// `listedCount` is the number of consumers that the broker lists for it.
+    private mutating func cancel(_ consumers: [ConsumerInfo], of listedCount: Int, on queue: QueueInfo) throws(Part) {
         let expires = QueueRules(queue).expires
         guard queue.autoDelete == true || expires != nil, let figures = try topology.figures(of: queue.id),
             // Use the lower count, because RabbitMQ keeps listing a consumer for a while after it is gone.
-            own.count >= min(listed, figures.consumers ?? .max)
+            consumers.count >= min(listedCount, figures.consumers ?? .max)
         else { return }
         if queue.autoDelete == true {
             effects.autoDeleteQueues.append(figures)
@@ -262,9 +266,10 @@ struct SideEffectFinder {
         if edits.deletedQueues.contains(id), rules.deadLetterExchange == nil || isDeletedFirst {
             return
         }
-        let credit = consumers.map { $0.prefetchCount.flatMap { $0 > 0 ? $0 : nil } ?? .max }.saturatedSum
-        let held = min(credit, queue.messagesUnacknowledged ?? 0)
-        if held > 0 { try add(held, to: queue, rules, isExact: false) }
+        // A prefetch count of 0 means no limit.
+        let prefetchLimits = consumers.map { consumer in consumer.prefetchCount.flatMap { $0 > 0 ? $0 : nil } ?? .max }
+        let requeuedCount = min(prefetchLimits.saturatedSum, queue.messagesUnacknowledged ?? 0)
+        if requeuedCount > 0 { try add(requeuedCount, to: queue, rules, isExact: false) }
     }
 
     // MARK: Policies
@@ -280,7 +285,7 @@ struct SideEffectFinder {
         let policies = try topology.policies(in: vhost)
         let before = PolicyIndex(policies, on: broker)
         let after = PolicyIndex(edits.applied(to: policies, in: vhost), on: broker)
-        let mirroring = policies.filter { edits.replaces($0) && $0.definition["ha-mode"] != nil }
+        let replacedMirrorPolicies = policies.filter { edits.replaces($0) && $0.definition["ha-mode"] != nil }
         try findLinksWithNewPolicy(in: vhost, before: before, after: after)
         for exchange in try topology.exchanges(in: vhost) where exchange.policy != nil {
             // A policy for "all" also matches exchanges, on which most of its keys have no effect.
@@ -289,7 +294,7 @@ struct SideEffectFinder {
             else { continue }
             warnIfReplaced(exchange.policy, by: after.matching(exchange.id, .exchange)?.name, on: exchange.id)
         }
-        var limited: [(QueueID, QueueRules)] = []
+        var newlyLimitedQueues: [(QueueID, QueueRules)] = []
         // Skip queues that are being converted, because their conversion plans describe the effects.
         for queue in try topology.queues(in: vhost) where edits.newQueues[queue.id] == nil {
             let old = before.choice(for: queue)
@@ -298,7 +303,8 @@ struct SideEffectFinder {
             warnIfReplaced(old.policy, by: new.policy, on: queue.id)
             if old.definition["ha-mode"] != nil, new.definition["ha-mode"] == nil { warn(.mirrorsEnd, of: queue.name) }
             // A policy with ha-mode does not apply to a quorum queue at all.
-            if queue.type == .quorum, mirroring.contains(where: { $0.isOperator || new.policy.exact == $0.name.exact })
+            if queue.type == .quorum,
+                replacedMirrorPolicies.contains(where: { $0.isOperator || new.policy.exact == $0.name.exact })
             {
                 warn(.appliesToQuorumQueues, of: queue.name)
             }
@@ -309,14 +315,14 @@ struct SideEffectFinder {
             // RabbitMQ gives a classic queue its new limit before its new overflow mode:
             // findings/policy-drops-before-it-refuses.sh.
             let dropsFirst = broker.product == .rabbitMQ && queue.type != .quorum && !oldRules.refusesWhenFull
-            let isSame =
-                (rules.maxLength, rules.maxBytes, rules.dropsHead) == (
-                    oldRules.maxLength, oldRules.maxBytes, oldRules.dropsHead
-                )
-            if rules.limitsLength, !isSame, !rules.refusesWhenFull || dropsFirst { limited.append((queue.id, rules)) }
+            let hasSameLimits =
+                rules.maxLength == oldRules.maxLength && rules.maxBytes == oldRules.maxBytes
+                && rules.dropsHead == oldRules.dropsHead
+            let dropsExcess = !rules.refusesWhenFull || dropsFirst
+            if rules.limitsLength, !hasSameLimits, dropsExcess { newlyLimitedQueues.append((queue.id, rules)) }
         }
-        for (unknown, _) in before.leftOut + after.leftOut { warn(.unknownPattern, of: unknown.name) }
-        for (id, rules) in limited {
+        for (policy, _) in before.leftOut + after.leftOut { warn(.unknownPattern, of: policy.name) }
+        for (id, rules) in newlyLimitedQueues {
             // Adding no messages records only what the new limit pushes out.
             if let queue = try topology.figures(of: id) { try add(0, to: queue, rules, isExact: true) }
         }
@@ -353,8 +359,10 @@ struct SideEffectFinder {
     private mutating func add(
         _ count: Int, to queue: QueueInfo, _ rules: QueueRules, isExact: Bool, after origins: Set<QueueID> = []
     ) throws(Part) {
-        guard let before = ready[queue.id] ?? queue.messagesReady else { return warn(.unknownCount, of: queue.name) }
-        let total = [before, count].saturatedSum
+        guard let readyBefore = ready[queue.id] ?? queue.messagesReady else {
+            return warn(.unknownCount, of: queue.name)
+        }
+        let total = [readyBefore, count].saturatedSum
         let excess = rules.excess(of: total, in: queue)
         ready[queue.id] = total - excess
         guard excess > 0 else { return }
@@ -366,20 +374,23 @@ struct SideEffectFinder {
             let batch = Batch(
                 exchange: ObjectID(vhost: queue.vhost, name: exchange), key: rules.deadLetterKey, count: excess,
                 isExact: overflow.isExact, origins: origins.union([queue.id]))
-            let reached = try targets(of: batch).filter { $0.key != queue.id }
-            overflow.isDeadLettered = !reached.isEmpty
-            if reached.values.contains(false) { overflow.isExact = false }
-            if overflow.isDeadLettered, !reached.values.contains(true) { warn(.unknownRoute, of: queue.name) }
+            let certaintyByQueue = try targets(of: batch).filter { $0.key != queue.id }
+            overflow.isDeadLettered = !certaintyByQueue.isEmpty
+            let hasUncertainTarget = certaintyByQueue.values.contains(false)
+            let hasCertainTarget = certaintyByQueue.values.contains(true)
+            if hasUncertainTarget { overflow.isExact = false }
+            if overflow.isDeadLettered, !hasCertainTarget { warn(.unknownRoute, of: queue.name) }
             batches.append(batch)
         }
         effects.overflows[queue.id] = overflow
     }
 
     private mutating func deliverBatches() throws(Part) {
-        var next = 0
-        while next < min(batches.count, Self.maxBatches) {
-            let batch = batches[next]
-            next += 1
+        var batchIndex = 0
+        // Delivering a batch may append more batches, if a target queue overflows in turn.
+        while batchIndex < min(batches.count, Self.maxBatches) {
+            let batch = batches[batchIndex]
+            batchIndex += 1
             for (id, isCertain) in try targets(of: batch).sorted(by: { $0.key < $1.key })
             where !batch.origins.contains(id) {
                 try deliver(batch, to: id, isExact: batch.isExact && isCertain)
@@ -388,12 +399,12 @@ struct SideEffectFinder {
     }
 
     private mutating func deliver(_ batch: Batch, to id: QueueID, isExact: Bool) throws(Part) {
-        var refused = 0
+        var refusedCount = 0
         if let rules = try rules(of: id), rules.limitsLength, let queue = try topology.figures(of: id) {
             if rules.refusesWhenFull {
                 let total = [ready[id] ?? queue.messagesReady ?? 0, batch.count].saturatedSum
-                refused = min(batch.count, rules.excess(of: total, in: queue))
-                ready[id] = total - refused
+                refusedCount = min(batch.count, rules.excess(of: total, in: queue))
+                ready[id] = total - refusedCount
             } else {
                 try add(batch.count, to: queue, rules, isExact: isExact, after: batch.origins)
             }
@@ -401,9 +412,11 @@ struct SideEffectFinder {
         // A batch without origins is the user's own publish. That is not a side effect, and the status message reports
         // its outcome.
         guard !batch.origins.isEmpty else { return }
-        if refused > 0 { effects.refusedDeadLetters[id] = [effects.refusedDeadLetters[id] ?? 0, refused].saturatedSum }
-        if refused < batch.count {
-            effects.deadLetters[id] = [effects.deadLetters[id] ?? 0, batch.count - refused].saturatedSum
+        if refusedCount > 0 {
+            effects.refusedDeadLetters[id] = [effects.refusedDeadLetters[id] ?? 0, refusedCount].saturatedSum
+        }
+        if refusedCount < batch.count {
+            effects.deadLetters[id] = [effects.deadLetters[id] ?? 0, batch.count - refusedCount].saturatedSum
         }
     }
 
@@ -411,7 +424,8 @@ struct SideEffectFinder {
     func losesLastQueue(_ exchange: ObjectID, key: String?) throws(Part) -> Bool {
         let batch = Batch(exchange: exchange, key: key, count: 1)
         guard try targets(of: batch).isEmpty else { return false }
-        return try !SideEffectFinder([], in: topology).targets(of: batch).isEmpty
+        let finderWithoutChanges = try SideEffectFinder([], in: topology)
+        return try !finderWithoutChanges.targets(of: batch).isEmpty
     }
 
     /// The queues that a batch may reach, each with whether it certainly does.
@@ -419,20 +433,23 @@ struct SideEffectFinder {
         func id(_ name: String) -> ObjectID { ObjectID(vhost: batch.exchange.vhost, name: name) }
         let route = try Route(from: batch.exchange.name, keys: batch.key.map { [Array($0.utf8)] }) {
             name throws(Part) in
-            let added = edits.newBindings.filter { $0.sourceID == id(name) }
+            let newBindings = edits.newBindings.filter { $0.sourceID == id(name) }
             if let info = edits.newExchanges[id(name)], try topology.exchange(info.id) == nil {
-                return RoutingExchange(info, alternate: info.alternateExchange, bindings: added)
+                return RoutingExchange(info, alternate: info.alternateExchange, bindings: newBindings)
             }
             guard !edits.deletedExchanges.contains(id(name)), let info = try topology.exchange(id(name)) else {
                 return nil
             }
-            let kept = try topology.bindings(.fromExchange(info.id)).filter { !edits.removedBindings.contains($0) }
-            return RoutingExchange(info, alternate: try topology.alternate(of: info), bindings: kept + added)
+            let remainingBindings = try topology.bindings(.fromExchange(info.id)).filter {
+                !edits.removedBindings.contains($0)
+            }
+            return RoutingExchange(
+                info, alternate: try topology.alternate(of: info), bindings: remainingBindings + newBindings)
         } hasQueue: { name throws(Part) in
             try topology.settings(of: id(name)) != nil || edits.newQueues[id(name)] != nil
         }
-        let reached = route.queues.map { (id($0.wrappedValue), route.certainQueues.contains($0)) }
-        return Dictionary(uniqueKeysWithValues: reached).filter { !edits.deletedQueues.contains($0.key) }
+        let reachedQueues = route.queues.map { (id($0.wrappedValue), route.certainQueues.contains($0)) }
+        return Dictionary(uniqueKeysWithValues: reachedQueues).filter { !edits.deletedQueues.contains($0.key) }
     }
 }
 
@@ -457,7 +474,8 @@ extension QueueRules {
     fileprivate func excess(of ready: Int, in queue: QueueInfo) -> Int {
         var capacity = maxLength ?? .max
         if let maxBytes, let bytes = queue.messageBytesReady, let count = queue.messagesReady, count > 0, bytes > 0 {
-            capacity = min(capacity, maxBytes / max(1, bytes / count))
+            let meanSize = max(1, bytes / count)
+            capacity = min(capacity, maxBytes / meanSize)
         }
         return max(0, max(0, ready) - capacity)
     }

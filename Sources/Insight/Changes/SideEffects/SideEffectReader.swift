@@ -69,16 +69,18 @@ struct SideEffectReader {
             effects.planDetails += plan.details
             return
         }
-        let all = conversions.map { conversion in
+        let linesByConversion = conversions.map { conversion in
             switch conversion.plan {
             case .success(let plan): Array(plan.lines.dropFirst())
             case .failure(let error): ["It cannot be converted: \(error.reason)."]
             }
         }
-        let shared = (all.first ?? []).filter { line in all.allSatisfy { $0.contains(line) } }
-        effects.planWarnings += shared
-        for (conversion, lines) in zip(conversions, all) {
-            effects.planWarnings += lines.filter { !shared.contains($0) }.map { "\(conversion.queue.name): \($0)" }
+        let sharedLines = (linesByConversion.first ?? []).filter { line in
+            linesByConversion.allSatisfy { $0.contains(line) }
+        }
+        effects.planWarnings += sharedLines
+        for (conversion, lines) in zip(conversions, linesByConversion) {
+            effects.planWarnings += lines.filter { !sharedLines.contains($0) }.map { "\(conversion.queue.name): \($0)" }
         }
     }
 
@@ -144,13 +146,13 @@ struct SideEffectReader {
         into effects: inout SideEffects
     ) {
         guard !edits.newQueues.isEmpty else { return }
-        let future = VhostTopology(
+        let futureTopology = VhostTopology(
             vhost: vhost, on: broker, queues: definitions.queues, exchanges: definitions.exchanges,
             bindings: definitions.bindings, policies: definitions.policies)
         let policies = PolicyIndex(definitions.policies, on: broker)
         for source in definitions.queues {
-            let targets = future.deadLetterRoutes(of: source.name)?.routes.flatMap(\.queues) ?? []
-            for target in targets.compactMap(future.behaviour(of:)) where !target.hasDeadLetterExchange {
+            let targets = futureTopology.deadLetterRoutes(of: source.name)?.routes.flatMap(\.queues) ?? []
+            for target in targets.compactMap(futureTopology.behaviour(of:)) where !target.hasDeadLetterExchange {
                 let queue = target.queue
                 guard edits.newQueues[source.id] != nil || edits.newQueues[queue.id] != nil else { continue }
                 for isOperator in [false, true] {
@@ -158,8 +160,8 @@ struct SideEffectReader {
                         let policy = policies.matching(
                             queue.id, PolicySubject(queueType: queue.type), isOperator: isOperator)
                     else { continue }
-                    let settings = Self.limits.filter { $0 != "delivery-limit" || target.deliveryLimit != nil }
-                        .compactMap { key in policy.definition[key].map { "\(key)=\($0)" } }
+                    let applicableKeys = Self.limits.filter { $0 != "delivery-limit" || target.deliveryLimit != nil }
+                    let settings = applicableKeys.compactMap { key in policy.definition[key].map { "\(key)=\($0)" } }
                     if settings.isEmpty { continue }
                     effects.warnings[
                         .deadLettersLimited(policy: policy.name, settings: settings.joined(separator: ", ")),

@@ -6,10 +6,12 @@ import WarrenTopology
 extension SideEffects {
     /// The side effects in whole sentences. The worst come first, because a short screen cuts off the last ones.
     package var sentences: [String] {
-        let dropped = overflows.filter { !$0.value.isDeadLettered }
+        let droppingOverflows = overflows.filter { !$0.value.isDeadLettered }
         let about = overflows.values.allSatisfy(\.isExact) ? "" : "about "
         func counts(_ counts: [QueueID: Int], _ sentence: (_ total: String, _ names: String) -> String) -> [String] {
-            let names = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map {
+            // Queues with equal counts are sorted by their IDs.
+            let largestFirst = counts.sorted { $0.value == $1.value ? $0.key < $1.key : $0.value > $1.value }
+            let names = largestFirst.map {
                 $0.key.name + (counts.count > 1 ? " (\($0.value.grouped))" : "")
             }
             let total = about + Array(counts.values).saturatedSum.counting("message")
@@ -19,7 +21,7 @@ extension SideEffects {
             backlogSentences,
             Self.deleting(exclusiveQueues, "exclusive queue"),
             Self.deleting(autoDeleteQueues, "auto-delete queue"),
-            counts(dropped.mapValues(\.count)) { "A length limit drops \($0) from the head of \($1)." },
+            counts(droppingOverflows.mapValues(\.count)) { "A length limit drops \($0) from the head of \($1)." },
             counts(overflows.filter(\.value.isDeadLettered).mapValues(\.count)) {
                 "A length limit dead-letters \($0) from the head of \($1)."
             },
@@ -73,10 +75,10 @@ extension SideEffects {
 
     /// One sentence for each rule.
     private static func sentences(for findings: [Finding]) -> [String] {
-        findings.uniqued(on: \.rule).map { first in
-            let others = findings.count { $0.rule == first.rule } - 1
+        findings.uniqued(on: \.rule).map { finding in
+            let otherCount = findings.count { $0.rule == finding.rule } - 1
             return
-                "New audit finding for \(first.subject.title)\(others > 0 ? " and \(others.grouped) more" : ""): \(first.loss)"
+                "New audit finding for \(finding.subject.title)\(otherCount > 0 ? " and \(otherCount.grouped) more" : ""): \(finding.loss)"
         }
     }
 }

@@ -80,6 +80,7 @@ package struct SideEffects: Hashable, Sendable {
 
     /// Whether the side effects are harmless enough that the user need not confirm them.
     package var isHarmless: Bool {
+        // Copy only the fields that need no confirmation. The copy is equal if all other fields are empty.
         let harmless = SideEffects(
             mayResend: mayResend, planDetails: planDetails, expectedFindings: expectedFindings, notChecked: notChecked)
         return self == harmless
@@ -104,9 +105,9 @@ package struct SideEffects: Hashable, Sendable {
 
     /// The messages that are known to be destroyed.
     package var lostMessages: Int {
-        let deleted = (exclusiveQueues + autoDeleteQueues).compactMap(\.messages)
-        let dropped = overflows.values.filter { !$0.isDeadLettered }.map(\.count)
-        return (deleted + dropped + backlogs.compactMap(\.count) + refusedDeadLetters.values).saturatedSum
+        let deletedCounts = (exclusiveQueues + autoDeleteQueues).compactMap(\.messages)
+        let droppedCounts = overflows.values.filter { !$0.isDeadLettered }.map(\.count)
+        return (deletedCounts + droppedCounts + backlogs.compactMap(\.count) + refusedDeadLetters.values).saturatedSum
     }
 
     package static let empty = SideEffects()

@@ -50,21 +50,21 @@ struct TopologyEdits {
         new.queues.removeAll { deletedQueues.contains($0.id) || newQueues[$0.id] != nil }
         new.queues += newQueues.values.filter { $0.vhost.exact == vhost.exact }
         new.exchanges.removeAll { deletedExchanges.contains($0.id) }
-        let existing = Set(new.exchanges.map(\.id))
-        new.exchanges += newExchanges.values.filter { $0.vhost.exact == vhost.exact && !existing.contains($0.id) }
+        let existingIDs = Set(new.exchanges.map(\.id))
+        new.exchanges += newExchanges.values.filter { $0.vhost.exact == vhost.exact && !existingIDs.contains($0.id) }
         new.bindings.removeAll(where: removedBindings.contains)
         new.bindings += newBindings.filter { $0.vhost.exact == vhost.exact }
         for parameter in parameters { new.forwarders.apply(parameter) }
 
-        let index = PolicyIndex(new.policies, on: broker)
+        let policyIndex = PolicyIndex(new.policies, on: broker)
         let hasNewPolicies = new.policies != old.policies
-        for (place, queue) in new.queues.enumerated() where hasNewPolicies || newQueues[queue.id] != nil {
-            let choice = index.choice(for: queue)
-            new.queues[place].policy = choice.policy
-            new.queues[place].effectivePolicyDefinition = choice.definition
+        for (index, queue) in new.queues.enumerated() where hasNewPolicies || newQueues[queue.id] != nil {
+            let choice = policyIndex.choice(for: queue)
+            new.queues[index].policy = choice.policy
+            new.queues[index].effectivePolicyDefinition = choice.definition
         }
-        for (place, exchange) in new.exchanges.enumerated() where hasNewPolicies || newExchanges[exchange.id] != nil {
-            new.exchanges[place].policy = index.matching(exchange.id, .exchange)?.name
+        for (index, exchange) in new.exchanges.enumerated() where hasNewPolicies || newExchanges[exchange.id] != nil {
+            new.exchanges[index].policy = policyIndex.matching(exchange.id, .exchange)?.name
         }
         return new
     }

@@ -39,10 +39,10 @@ struct TopologyExcerpt: Sendable {
     /// The connection that owns each exclusive queue; nil if the broker does not report it.
     private var owners: [QueueID: String?] = [:]
     /// Single queues without their statistics; nil for a queue that does not exist.
-    private var listed: [QueueID: QueueInfo?] = [:]
+    private var singleQueues: [QueueID: QueueInfo?] = [:]
     /// Queues with their statistics; nil for a queue that does not exist.
-    private var measured: [QueueID: QueueInfo?] = [:]
-    /// The vhosts of which every queue is in `measured`.
+    private var measuredQueues: [QueueID: QueueInfo?] = [:]
+    /// The vhosts of which every queue is in `measuredQueues`.
     private var measuredVhosts: Set<String> = []
     private var queuesByVhost: [String: [ObjectID: QueueInfo]] = [:]
     private var exchangesByVhost: [String: [ObjectID: ExchangeInfo]] = [:]
@@ -140,14 +140,15 @@ struct TopologyExcerpt: Sendable {
     /// This avoids the queue's statistics, which show the old policy for seconds after a change
     /// (findings/queue-reports-its-old-policy.sh).
     func settings(of id: QueueID) throws(Part) -> QueueInfo? {
-        guard let queue = queuesByVhost[id.vhost].map({ $0[id] }) ?? listed[id] else { throw .settings(id) }
+        guard let queue = queuesByVhost[id.vhost].map({ $0[id] }) ?? singleQueues[id] else { throw .settings(id) }
         // The statistics are the only source for a user who may not read policies.
-        return queue?.policy != nil && queue?.effectivePolicyDefinition == nil ? try figures(of: id) : queue
+        let lacksPolicyDefinition = queue?.policy != nil && queue?.effectivePolicyDefinition == nil
+        return lacksPolicyDefinition ? try figures(of: id) : queue
     }
 
     /// A queue with its statistics; nil if it does not exist.
     func figures(of id: QueueID) throws(Part) -> QueueInfo? {
-        if let queue = measured[id] { return queue }
+        if let queue = measuredQueues[id] { return queue }
         guard measuredVhosts.contains(id.vhost) else { throw .figures(id) }
         return nil
     }
@@ -198,6 +199,7 @@ struct TopologyExcerpt: Sendable {
             try await request(part, at: endpoint)
         } catch {
             switch (error, part) {
+            // The queue or exchange whose bindings were requested does not exist.
             case (.notFound, .bindings(let scope)) where scope != .all(vhost: scope.end.vhost): throw error
             // Treat a missing vhost as empty, because these same changes may create it.
             case (.notFound, _): guard assumeEmpty(part) != nil else { throw error }
@@ -211,11 +213,11 @@ struct TopologyExcerpt: Sendable {
 
     /// Requests some lists concurrently, which saves round trips on a slow link.
     mutating func readAhead(_ parts: [Part], at endpoint: any Inspecting) async {
-        let start = self
+        let original = self
         let copies = await withTaskGroup(of: TopologyExcerpt.self) { group in
             for part in parts {
                 group.addTask {
-                    var copy = start
+                    var copy = original
                     do throws(EndpointError) { try await copy.request(part, at: endpoint) } catch {
                         copy.failures[part] = error
                     }
@@ -283,25 +285,25 @@ struct TopologyExcerpt: Sendable {
             queueCounts[vhost] = try await endpoint.queues(
                 QueuePageRequest(pageSize: 1, vhost: vhost, withStatistics: false)
             ).filteredCount
-        case .settings(let id) where listed.count < Self.maxSingleReads:
+        case .settings(let id) where singleQueues.count < Self.maxSingleReads:
             do throws(EndpointError) {
                 let queue = try await endpoint.listedQueue(id, withStatistics: false)
-                listed[id] = try await addingPolicies(to: [queue], in: id.vhost, at: endpoint).first
+                singleQueues[id] = try await addingPolicies(to: [queue], in: id.vhost, at: endpoint).first
             } catch .notFound {
-                listed[id] = .some(nil)
+                singleQueues[id] = .some(nil)
             }
-        case .figures(let id) where id.hasPath && measured.count < Self.maxSingleReads:
-            measured[id] = .some(try await endpoint.existingQueue(id))
+        case .figures(let id) where id.hasPath && measuredQueues.count < Self.maxSingleReads:
+            measuredQueues[id] = .some(try await endpoint.existingQueue(id))
             let request = QueuePageRequest(nameFilter: id.name, vhost: id.vhost, withStatistics: false)
             updateCounts(from: try await endpoint.queues(request).items)
         case .owner(let id):
             let queue = try await endpoint.existingQueue(id)
             owners[id] = .some(queue?.owner?.name)
-            measured[id] = .some(queue)
+            measuredQueues[id] = .some(queue)
         case .settings(let id): try await read(.queues(id.vhost), at: endpoint)
         case .figures(let id):
             for queue in try await endpoint.everyQueue(vhost: id.vhost, withStatistics: true) {
-                measured[queue.id] = queue
+                measuredQueues[queue.id] = queue
             }
             updateCounts(from: try await endpoint.everyQueue(vhost: id.vhost, withStatistics: false))
             measuredVhosts.insert(id.vhost)
@@ -331,19 +333,19 @@ struct TopologyExcerpt: Sendable {
         }
     }
 
-    /// Updates the message counts in `measured` from a list without statistics. Such a list is current, whereas
+    /// Updates the message counts in `measuredQueues` from a list without statistics. Such a list is current, whereas
     /// RabbitMQ's statistics are up to 10 s old, and a queue may have filled since.
-    private mutating func updateCounts(from present: [QueueInfo]) {
-        for queue in present {
-            guard var updated = measured[queue.id] ?? nil, let ready = queue.messagesReady else { continue }
+    private mutating func updateCounts(from currentQueues: [QueueInfo]) {
+        for queue in currentQueues {
+            guard var updatedQueue = measuredQueues[queue.id] ?? nil, let ready = queue.messagesReady else { continue }
             // Scale the byte count, assuming that the mean message size is unchanged.
-            if let bytes = updated.messageBytesReady, let count = updated.messagesReady, count > 0 {
-                updated.messageBytesReady = (bytes / count) &* ready
+            if let bytes = updatedQueue.messageBytesReady, let count = updatedQueue.messagesReady, count > 0 {
+                updatedQueue.messageBytesReady = (bytes / count) &* ready
             }
-            updated.messages = queue.messages
-            updated.messagesReady = ready
-            updated.messagesUnacknowledged = queue.messagesUnacknowledged
-            measured[queue.id] = updated
+            updatedQueue.messages = queue.messages
+            updatedQueue.messagesReady = ready
+            updatedQueue.messagesUnacknowledged = queue.messagesUnacknowledged
+            measuredQueues[queue.id] = updatedQueue
         }
     }
 
