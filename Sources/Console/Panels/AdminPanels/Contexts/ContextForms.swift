@@ -15,7 +15,9 @@ extension Action {
 
 extension Form {
     /// Asks for a new context, and saves it.
-    package static func context(beside known: [ContextLabel], filled: [Field]? = nil, at now: Duration) -> Form {
+    package static func context(beside existingContexts: [ContextLabel], filled: [Field]? = nil, at now: Duration)
+        -> Form
+    {
         let fields: [Field] = [
             .text(.name).hint("for :context and --context, such as production"),
             .text(.address).hint("such as mq.example:15671 or https://mq.example; one for each node"),
@@ -26,32 +28,35 @@ extension Form {
             .flag(.plainHTTP, false).hint("to a remote host; the password is sent unencrypted"),
         ]
         var form = leading("Add a context", verb: "Save", fields: filled ?? fields, at: now) { fields throws(Problem) in
-            let request = try saving(fields, beside: known)
+            let request = try saving(fields, beside: existingContexts)
             return { _ in [.request(request)] }
         }
         form.changesBroker = false
         return form
     }
 
-    private static func saving(_ fields: [Field], beside known: [ContextLabel]) throws(Problem) -> SaveContext {
+    private static func saving(_ fields: [Field], beside existingContexts: [ContextLabel]) throws(Problem)
+        -> SaveContext
+    {
         func text(_ key: FieldKey) -> String { fields[key].text.trimmingCharacters(in: .whitespaces) }
         if text(.name).isEmpty || text(.name).contains(where: \.isWhitespace) {
             throw Problem(.name, "type a name without spaces")
         }
-        if known.contains(where: { $0.name == text(.name) }) {
+        if existingContexts.contains(where: { $0.name == text(.name) }) {
             throw Problem(.name, "context \(text(.name)) already exists")
         }
-        var new = NewContext(name: text(.name), urls: try urls(in: text(.address), isPlain: fields[.plainHTTP].isOn))
-        new.user = text(.user)
-        new.tunnelCommand = text(.tunnel)
+        var context = NewContext(
+            name: text(.name), urls: try urls(in: text(.address), isPlain: fields[.plainHTTP].isOn))
+        context.user = text(.user)
+        context.tunnelCommand = text(.tunnel)
         // The path is made absolute, because config.yaml resolves relative paths against its own directory.
         let needsNoResolving = text(.authorityFile).isEmpty || text(.authorityFile).hasPrefix("~/")
-        new.authorities =
+        context.authorities =
             needsNoResolving ? text(.authorityFile) : URL(filePath: text(.authorityFile)).path(percentEncoded: false)
-        new.isReadOnly = fields[.readOnly].isOn
-        new.isInsecure = fields[.plainHTTP].isOn
+        context.isReadOnly = fields[.readOnly].isOn
+        context.isInsecure = fields[.plainHTTP].isOn
         do throws(FileError) {
-            return SaveContext(context: new, label: ContextLabel(try new.checked()), fields: fields)
+            return SaveContext(context: context, label: ContextLabel(try context.checked()), fields: fields)
         } catch {
             throw Problem(error.field == "contexts" ? .name : .address, error.reason)
         }
@@ -106,8 +111,8 @@ private struct SaveContext: PanelRequest {
     private func failed(_ error: FileError, _ state: any PanelContext) -> [PanelEffect] {
         let form = Form.context(beside: state.broker.contexts, filled: fields, at: state.now).refused(
             "\(error)", at: state.now)
-        return [.refuse("\(context.name) was not saved: \(error)")]
-            + (state.dialog == nil && state.panel == .contexts ? [.form(form)] : [])
+        let canReopenForm = state.dialog == nil && state.panel == .contexts
+        return [.refuse("\(context.name) was not saved: \(error)")] + (canReopenForm ? [.form(form)] : [])
     }
 
 }

@@ -29,19 +29,19 @@ package struct ContextList: Sendable {
     /// Stores an answer. After a failure the line keeps its last figures.
     package mutating func receive(_ result: Result<BrokerSummary, EndpointError>, of context: String, at now: Duration)
     {
-        guard let place = lines.firstIndex(where: { $0.label.name == context }) else { return }
-        lines[place].answeredAt = now
+        guard let index = lines.firstIndex(where: { $0.label.name == context }) else { return }
+        lines[index].answeredAt = now
         switch result {
         case .success(let glance):
-            lines[place].glance = glance
-            lines[place].sampledAt = now
-            lines[place].error = nil
-            lines[place].points.removeAll { now - $0.time > Self.chartSpan }
-            lines[place].points.append(ContextLine.Point(time: now, overview: glance.overview))
+            lines[index].glance = glance
+            lines[index].sampledAt = now
+            lines[index].error = nil
+            lines[index].points.removeAll { now - $0.time > Self.chartSpan }
+            lines[index].points.append(ContextLine.Point(time: now, overview: glance.overview))
         case .failure(let error):
-            lines[place].error = error
+            lines[index].error = error
             // An empty point keeps the chart from repeating the last figures.
-            if lines[place].points.last?.ready != nil { lines[place].points.append(ContextLine.Point(time: now)) }
+            if lines[index].points.last?.ready != nil { lines[index].points.append(ContextLine.Point(time: now)) }
         }
     }
 }
@@ -104,6 +104,7 @@ package struct ContextLine: Sendable {
     package var alarms: [String]? {
         guard let nodes = glance?.nodes else { return nil }
         let alarms = Set(nodes.flatMap(NodeRows.alarms)).sorted()
+        // Without statistics from any node, an empty list does not mean that there is no alarm.
         return alarms.isEmpty && !nodes.contains(where: \.hasFigures) ? nil : alarms
     }
 
@@ -139,7 +140,8 @@ extension PanelContext {
     /// The current health of a line. A broker that was healthy counts as slow once it has missed two refreshes.
     func health(of line: ContextLine) -> ContextLine.Health {
         guard line.health.role != .critical, let since = contextList.polledSince else { return line.health }
-        return now - max(since, line.sampledAt ?? since) > ContextLine.maxAge ? .slow : line.health
+        let waitingSince = max(since, line.sampledAt ?? since)
+        return now - waitingSince > ContextLine.maxAge ? .slow : line.health
     }
 }
 

@@ -38,21 +38,21 @@ package struct ContextsPanel: ListPanel, BackgroundPanel {
         guard let nodes = line.glance?.nodes else { return detail }
         detail.head("NODES \(nodes.count)")
         for node in nodes {
-            let isWell = !line.problems.contains { $0.problem.subject.name == node.name }
+            let isHealthy = !line.problems.contains { $0.problem.subject.name == node.name }
             let load = "memory \(Figures.bytes(node.memUsed))/\(Figures.bytes(node.memLimit))"
             let state = node.running == false ? "down" : "\(load)  disk \(Figures.bytes(node.diskFree))"
             let alarms = NodeRows.alarms(node).isEmpty ? "" : "  " + NodeRows.alarmText(node)
-            detail.lines.append(.row("\(node.name)  \(state)\(alarms)", isWell ? .text : .critical, nil))
+            detail.lines.append(.row("\(node.name)  \(state)\(alarms)", isHealthy ? .text : .critical, nil))
         }
         return detail
     }
 
     /// Charts that compare the brokers on one scale, with the selected broker first.
     package static func relatedObjects(_ ref: ObjectRef, _ state: any PanelContext) -> RelatedObjects {
-        let answered = state.contextList.lines.filter { !$0.points.isEmpty }
-        let lines =
-            (answered.filter { $0.label.name == ref.id.name } + answered.filter { $0.label.name != ref.id.name })
-            .prefix(state.panelSize.columns / chartWidth)
+        let linesWithData = state.contextList.lines.filter { !$0.points.isEmpty }
+        let selectedLines = linesWithData.filter { $0.label.name == ref.id.name }
+        let otherLines = linesWithData.filter { $0.label.name != ref.id.name }
+        let lines = (selectedLines + otherLines).prefix(state.panelSize.columns / chartWidth)
         return RelatedObjects(charts: [
             TimeChart(
                 "Published",
@@ -72,11 +72,13 @@ package struct ContextsPanel: ListPanel, BackgroundPanel {
 
     /// Polls the contexts only while the panel is on the screen and refreshing is not paused.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
-        let names = state.panel == .contexts && !state.liveMonitor.isPaused ? state.broker.contexts.map(\.name) : []
-        // Act only when polling has to start or stop.
-        guard names.isEmpty != (contextList?.polledSince == nil) else { return [] }
+        let isActive = state.panel == .contexts && !state.liveMonitor.isPaused
+        let names = isActive ? state.broker.contexts.map(\.name) : []
+        let shouldPoll = !names.isEmpty
+        let isPolling = contextList?.polledSince != nil
+        guard shouldPoll != isPolling else { return [] }
         contextList = state.contextList
-        contextList?.polledSince = names.isEmpty ? nil : state.now
+        contextList?.polledSince = shouldPoll ? state.now : nil
         return [.request(PollContexts(names: names))]
     }
 

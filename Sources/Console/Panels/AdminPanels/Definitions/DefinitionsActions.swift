@@ -49,8 +49,8 @@ extension Precondition {
 
 extension DefinitionsPanel {
     /// The effects that show the result of a comparison in the panel's list.
-    fileprivate static func list(_ found: DefinitionsComparison, at now: Duration) -> [PanelEffect] {
-        [change { $0.comparison = Sample(value: found, sampledAt: now) }, .reset(.definitions)]
+    fileprivate static func list(_ comparison: DefinitionsComparison, at now: Duration) -> [PanelEffect] {
+        [change { $0.comparison = Sample(value: comparison, sampledAt: now) }, .reset(.definitions)]
     }
 }
 
@@ -94,9 +94,9 @@ extension Mutation {
             onlyReads: true,
             didEnd: { state, result in
 
-                guard case .success(.compared(let found)) = result else { return [] }
-                let key = found.sentCount == 0 ? "" : "; \(state.keyName(of: .importDefinitions)) imports"
-                return DefinitionsPanel.list(found, at: state.now) + [
+                guard case .success(.compared(let comparison)) = result else { return [] }
+                let key = comparison.sentCount == 0 ? "" : "; \(state.keyName(of: .importDefinitions)) imports"
+                return DefinitionsPanel.list(comparison, at: state.now) + [
                     .status(StatusMessage(outcome: .accepted, text: "Compared; nothing was sent\(key)."))
                 ]
             })
@@ -104,38 +104,39 @@ extension Mutation {
 
     /// Imports the differences on the screen, but fails if the broker has changed since they were found. After the
     /// import it compares again, to show what still differs.
-    static func importDefinitions(_ shown: DefinitionsComparison, isFiltered: Bool) -> Mutation {
-        let request = shown.request
-        let sent = shown.differences.filter(\.isSent)
+    static func importDefinitions(_ comparison: DefinitionsComparison, isFiltered: Bool) -> Mutation {
+        let request = comparison.request
+        let differencesToSend = comparison.differences.filter(\.isSent)
 
         return Mutation(
             words: Words(
                 verb: "import", inProgress: "Importing", noun: "definitions", title: "from \(request.source.name)"),
-            target: ObjectID(vhost: request.vhost ?? "", name: request.source.name), changes: shown.changes,
-            logged: shown.logged,
+            target: ObjectID(vhost: request.vhost ?? "", name: request.source.name), changes: comparison.changes,
+            logged: comparison.logged,
             readBlastRadius: { _, _ in
-                let sentences = shown.sentences(isFiltered: isFiltered)
+                let sentences = comparison.sentences(isFiltered: isFiltered)
                 return BlastRadius { _ in sentences }
             },
             perform: { context throws(EndpointError) in
-                let fresh = try await request.compare(with: context.endpoint)
-                guard fresh.differences.filter(\.isSent) == sent else {
+                let currentComparison = try await request.compare(with: context.endpoint)
+                guard currentComparison.differences.filter(\.isSent) == differencesToSend else {
                     throw .notBegun("the import", reason: "the broker has changed since the comparison; compare again")
                 }
-                try await fresh.send(to: context.endpoint)
+                try await currentComparison.send(to: context.endpoint)
                 // If the import has changed the console's own login, do not compare again. The broker may reject that
                 // request, which would make a successful import look like a failure.
-                return fresh.loginWarning == nil
+                return currentComparison.loginWarning == nil
                     ? .compared(try await request.afterImport.compare(with: context.endpoint)) : .accepted
             },
             didEnd: { state, result in
 
                 switch result {
-                case .success(.compared(let found)):
+                case .success(.compared(let newComparison)):
+                    let countText = differencesToSend.count.counting("definition")
                     let text =
-                        "import: \(sent.count.counting("definition")) sent; compared again: \(found.summary)"
-                    return DefinitionsPanel.list(found, at: state.now) + [
-                        .status(StatusMessage(outcome: found.sentCount == 0 ? .accepted : .failed, text: text))
+                        "import: \(countText) sent; compared again: \(newComparison.summary)"
+                    return DefinitionsPanel.list(newComparison, at: state.now) + [
+                        .status(StatusMessage(outcome: newComparison.sentCount == 0 ? .accepted : .failed, text: text))
                     ]
                 case .failure(.notBegun): return []
                 case .failure: return [.appendToStatus(". The import may be incomplete: compare again.")]
@@ -217,7 +218,8 @@ extension Form {
             if other.name.contains("@") {
                 throw Problem(.broker, "put the user and the password into their own fields")
             }
-            if !other.isURL, other.user ?? other.password != nil { throw Problem(.user, "a context has its own login") }
+            let hasLogin = other.user != nil || other.password != nil
+            if !other.isURL, hasLogin { throw Problem(.user, "a context has its own login") }
             if other.user != nil, other.password == nil { throw Problem(.password, "the user's password is required") }
             return .compare(
                 with: other.name.hidingPasswords, vhost: fields[.vhost].filled, takesPasswords: fields[.passwords].isOn,

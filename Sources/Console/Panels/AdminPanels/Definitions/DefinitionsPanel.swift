@@ -47,8 +47,9 @@ package struct DefinitionsPanel: ListPanel {
         detail.needsWholeWidth = true
         if !ref.id.vhost.isEmpty { detail.add("vhost", ref.id.vhost) }
         let sides = [("ON THIS BROKER", \Difference.Field.here), ("IN \(comparison.request.source.name)", \.source)]
-        for (title, side) in sides
-        where difference.fields.contains(where: { difference.isInBoth || $0[keyPath: side] != nil }) {
+        for (title, side) in sides {
+            let existsOnThisSide = difference.fields.contains { difference.isInBoth || $0[keyPath: side] != nil }
+            guard existsOnThisSide else { continue }
             detail.head(title)
             for field in difference.fields { detail.add(field.name, field[keyPath: side] ?? "default") }
         }
@@ -74,17 +75,15 @@ package struct DefinitionsPanel: ListPanel {
     private static func drawHelp(
         _ comparison: DefinitionsComparison?, _ state: any PanelContext, _ canvas: inout Canvas
     ) {
-        var paragraphs: [(key: String, text: String, role: ThemeRole)] =
-            comparison.map { found in
-                [("", found.headline, .good)]
-                    + found.notes.map { ("", $0, .dim) }
-            } ?? [
-                (
-                    "",
-                    "Definitions are the users, vhosts, policies, exchanges, queues and bindings, without messages.",
-                    .text
-                )
-            ]
+        var paragraphs: [(key: String, text: String, role: ThemeRole)] = []
+        if let comparison {
+            paragraphs.append(("", comparison.headline, .good))
+            paragraphs += comparison.notes.map { ("", $0, .dim) }
+        } else {
+            let introduction =
+                "Definitions are the users, vhosts, policies, exchanges, queues and bindings, without messages."
+            paragraphs.append(("", introduction, .text))
+        }
         paragraphs.append(("", "", .text))
         paragraphs += [Action.exportDefinitions, .compareWithFile, .compareWithBroker].map {
             (state.keyName(of: $0), $0.description, .text)
@@ -95,8 +94,8 @@ package struct DefinitionsPanel: ListPanel {
         for (key, text, role) in paragraphs {
             let column = key.isEmpty ? 0 : 3 + TextWidth.of(key)
             if row < body.upperBound { canvas.put(key, .key, column: 1, row: row) }
-            for line in text.isEmpty ? [""] : TextWidth.wrap(text, canvas.size.columns - column)
-            where row < body.upperBound {
+            let lines = text.isEmpty ? [""] : TextWidth.wrap(text, canvas.size.columns - column)
+            for line in lines where row < body.upperBound {
                 canvas.put(line, role, column: column, row: row)
                 row += 1
             }

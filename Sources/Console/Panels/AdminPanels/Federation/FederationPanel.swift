@@ -44,7 +44,9 @@ extension FederationLink {
 extension [FederationLink] {
     /// The links without duplicates. If several nodes report the same link, a report in the running state is preferred.
     fileprivate var distinct: [FederationLink] {
-        Dictionary(map { ($0.ref.id, $0) }) { $0.status == "running" ? $0 : $1 }.sorted { $0.key < $1.key }.map(\.value)
+        let linksByID = Dictionary(
+            map { ($0.ref.id, $0) }, uniquingKeysWith: { first, second in first.status == "running" ? first : second })
+        return linksByID.sorted { $0.key < $1.key }.map(\.value)
     }
 }
 

@@ -21,9 +21,10 @@ struct ListedParameter: Hashable, Sendable, Encodable {
 
     /// The same parameter with its passwords hidden, for display.
     var hidingPasswords: ListedParameter {
-        var hidden = self
-        hidden.value = vhost == nil && JSONValue.isSecret(name) ? .string(.hiddenPassword) : value.hidingPasswords
-        return hidden
+        let isSecretGlobal = vhost == nil && JSONValue.isSecret(name)
+        var copy = self
+        copy.value = isSecretGlobal ? .string(.hiddenPassword) : value.hidingPasswords
+        return copy
     }
 
     /// Reads the global parameters and those of a vhost, or of all, with their passwords.
@@ -58,10 +59,13 @@ extension JSONValue {
             return restored.count == fields.count ? .object(Dictionary(uniqueKeysWithValues: restored)) : nil
         case (.array(let values), .array(let shown)?, .array(let stored)?) where shown.count == stored.count:
             let restored = values.compactMap { value in
+                // An element is matched by its value, because the user may have reordered the array.
                 shown.firstIndex(of: value).map { stored[$0] } ?? value.restoringPasswords(shown: nil, stored: nil)
             }
             return restored.count == values.count ? .array(restored) : nil
-        default: return filling(password: "") == self ? self : nil
+        default:
+            let containsHiddenPassword = filling(password: "") != self
+            return containsHiddenPassword ? nil : self
         }
     }
 

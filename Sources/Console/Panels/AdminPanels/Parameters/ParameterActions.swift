@@ -35,54 +35,62 @@ extension PanelContext {
 
 extension Mutation {
     /// Sets a parameter. `shown` is the value that the form began with; nil for a new parameter.
-    static func setParameter(_ typed: ListedParameter, shown: JSONValue?) -> Mutation {
+    static func setParameter(_ editedParameter: ListedParameter, shown: JSONValue?) -> Mutation {
         Mutation(
-            words: Words(verb: "set", inProgress: "Setting", noun: "parameter", title: typed.name), target: typed.id,
-            changes: [.setParameter(typed.id, component: typed.component, value: typed.value)],
-            logged: ["component": .string(typed.component), "value": typed.hidingPasswords.value], request: typed,
+            words: Words(verb: "set", inProgress: "Setting", noun: "parameter", title: editedParameter.name),
+            target: editedParameter.id,
+            changes: [
+                .setParameter(editedParameter.id, component: editedParameter.component, value: editedParameter.value)
+            ],
+            logged: ["component": .string(editedParameter.component), "value": editedParameter.hidingPasswords.value],
+            request: editedParameter,
             readBlastRadius: { _, _ in BlastRadius { _ in ["The new value applies at once."] } },
             perform: { context throws(EndpointError) in
                 let endpoint = try context.endpoint.configuring
-                let stored = try await typed.stored(endpoint)
-                guard stored?.hidingPasswords.value == shown,
-                    let value = typed.value.restoringPasswords(shown: shown, stored: stored?.value)
+                let storedParameter = try await editedParameter.stored(endpoint)
+                guard storedParameter?.hidingPasswords.value == shown,
+                    let value = editedParameter.value.restoringPasswords(shown: shown, stored: storedParameter?.value)
                 else { throw .notBegun("the change", reason: "the parameter has changed on the broker; open it again") }
-                if let vhost = typed.vhost {
+                if let vhost = editedParameter.vhost {
                     let parameter = ParameterInfo(
-                        vhost: vhost, component: typed.component, name: typed.name, value: value)
+                        vhost: vhost, component: editedParameter.component, name: editedParameter.name, value: value)
                     try await endpoint.setRuntimeParameter(parameter, vhost: vhost)
                 } else {
-                    try await endpoint.set([.globalParameter(GlobalParameter(name: typed.name, value: value))])
+                    try await endpoint.set([.globalParameter(GlobalParameter(name: editedParameter.name, value: value))]
+                    )
                 }
                 return .accepted
             })
     }
 
-    static func clearParameter(_ known: ListedParameter) -> Mutation {
+    static func clearParameter(_ parameter: ListedParameter) -> Mutation {
         Mutation(
-            words: Words(verb: "clear", inProgress: "Clearing", noun: "parameter", title: known.name), target: known.id,
-            changes: [.clearParameter(known.id, component: known.component)],
-            logged: ["component": .string(known.component)],
+            words: Words(verb: "clear", inProgress: "Clearing", noun: "parameter", title: parameter.name),
+            target: parameter.id,
+            changes: [.clearParameter(parameter.id, component: parameter.component)],
+            logged: ["component": .string(parameter.component)],
             readBlastRadius: { endpoint, _ throws(EndpointError) in
-                guard let stored = try await known.stored(endpoint) else {
-                    throw .notFound("parameter '\(known.name)'")
+                guard let storedParameter = try await parameter.stored(endpoint) else {
+                    throw .notFound("parameter '\(parameter.name)'")
                 }
-                if known.component == ParameterInfo.operatorPolicyComponent {
-                    return try await .clearing(policy: known.id, isOperator: true, at: endpoint)
+                if parameter.component == ParameterInfo.operatorPolicyComponent {
+                    return try await .clearing(policy: parameter.id, isOperator: true, at: endpoint)
                 }
-                let sentences = [effect(ofClearing: known.component), "Its value: \(stored.hidingPasswords.value)"]
+                let sentences = [
+                    effect(ofClearing: parameter.component), "Its value: \(storedParameter.hidingPasswords.value)",
+                ]
                 return BlastRadius { _ in sentences }
             },
             perform: { context throws(EndpointError) in
                 let endpoint = try context.endpoint.configuring
-                if known.vhost == nil {
-                    try await endpoint.clear([Setting.ID(.globalParameter, name: known.name)])
+                if parameter.vhost == nil {
+                    try await endpoint.clear([Setting.ID(.globalParameter, name: parameter.name)])
                 } else {
-                    try await endpoint.clearRuntimeParameter(component: known.component, known.id)
+                    try await endpoint.clearRuntimeParameter(component: parameter.component, parameter.id)
                 }
                 return .accepted
             },
-            evidence: .targetIsGone, removes: known.ref)
+            evidence: .targetIsGone, removes: parameter.ref)
     }
 
     private static func effect(ofClearing component: String) -> String {
@@ -96,9 +104,9 @@ extension Mutation {
 }
 
 extension Form {
-    /// Adds a parameter, or changes the value of a known one.
-    static func parameter(_ known: ListedParameter?, _ state: any PanelContext) -> Form {
-        let listed = state.monitor[.parameters].value ?? []
+    /// Adds a parameter, or changes the value of an existing one.
+    static func parameter(_ existingParameter: ListedParameter?, _ state: any PanelContext) -> Form {
+        let listedParameters = state.monitor[.parameters].value ?? []
         let plugins = ["shovel", "federation-upstream", "federation-upstream-set"]
         let components =
             [ListedParameter.global, ParameterInfo.limitsComponent, ParameterInfo.operatorPolicyComponent]
@@ -110,32 +118,41 @@ extension Form {
             .vhost(state.pageRequest.vhost ?? "/"),
         ]
         return Form(
-            known.map { "Edit \($0.ref.noun) \($0.name)" } ?? "Add a parameter", verb: "Set",
-            fields: (known == nil ? identity : []) + [
-                .text(.value, known?.value.json ?? "").hint("JSON, such as {\"uri\":\"amqp://user:***@host\"}"),
+            existingParameter.map { "Edit \($0.ref.noun) \($0.name)" } ?? "Add a parameter", verb: "Set",
+            fields: (existingParameter == nil ? identity : []) + [
+                .text(.value, existingParameter?.value.json ?? "").hint(
+                    "JSON, such as {\"uri\":\"amqp://user:***@host\"}"),
                 .secret(.password).hint("replaces every ***; empty keeps the stored passwords"),
             ], at: state.now
         ) { fields throws(Problem) in
-            var typed = if let known { known } else { try newParameter(fields, listed) }
+            var parameter =
+                if let existingParameter { existingParameter } else { try newParameter(fields, listedParameters) }
             let password = fields[.password].text
             guard let value = try? JSONDecoder().decode(JSONValue.self, from: Data(fields[.value].text.utf8)) else {
                 throw Problem(.value, "this is not JSON; a string requires quotation marks")
             }
-            typed.value = password.isEmpty ? value : value.filling(password: password)
-            if !password.isEmpty, typed.value == value { throw Problem(.value, "write *** where the password belongs") }
-            guard typed.value.restoringPasswords(shown: known?.value, stored: known?.value) != nil else {
+            parameter.value = password.isEmpty ? value : value.filling(password: password)
+            if !password.isEmpty, parameter.value == value {
+                throw Problem(.value, "write *** where the password belongs")
+            }
+            guard
+                parameter.value.restoringPasswords(shown: existingParameter?.value, stored: existingParameter?.value)
+                    != nil
+            else {
                 throw Problem(.password, "a new or changed address has ***: type its password here")
             }
-            return .setParameter(typed, shown: known?.value)
+            return .setParameter(parameter, shown: existingParameter?.value)
         }
     }
 
-    private static func newParameter(_ fields: [Field], _ listed: [ListedParameter]) throws(Problem) -> ListedParameter
+    private static func newParameter(_ fields: [Field], _ listedParameters: [ListedParameter]) throws(Problem)
+        -> ListedParameter
     {
         let component = fields[.component].text
         let vhost = component == ListedParameter.global ? nil : fields[.vhost].text
-        let taken = listed.filter { $0.component == component && $0.vhost.exact == vhost.exact }.map(\.name)
-        try check(newName: fields[.name].text, field: .name, of: "parameter", taken: taken)
+        let takenNames = listedParameters.filter { $0.component == component && $0.vhost.exact == vhost.exact }.map(
+            \.name)
+        try check(newName: fields[.name].text, field: .name, of: "parameter", taken: takenNames)
         try check(newName: component, field: .component, of: "component", taken: [])
         if vhost == "" { throw Problem(.vhost, "a vhost is required; the default one is \"/\"") }
         return ListedParameter(vhost: vhost, component: component, name: fields[.name].text, value: .null)

@@ -57,10 +57,13 @@ struct NameRule {
 extension PermissionInfo {
     /// What the permission allows, worded to follow the user's name: "may declare …".
     var words: String {
-        let rules = [configure, write, read].map(NameRule.init)
+        let configureRule = NameRule(configure)
+        let writeRule = NameRule(write)
+        let readRule = NameRule(read)
+        let rules = [configureRule, writeRule, readRule]
         if rules.allSatisfy(\.allowsAll) { return "may declare, write and read every queue and exchange" }
         if rules.allSatisfy(\.allowsNone) { return "may connect, and do nothing else" }
-        return "may declare \(rules[0].words()), write to \(rules[1].words()), and read from \(rules[2].words())"
+        return "may declare \(configureRule.words()), write to \(writeRule.words()), and read from \(readRule.words())"
     }
 
     /// Its three expressions.

@@ -69,19 +69,20 @@ extension ObjectDetail {
         _ objects: [ObjectRights], _ title: String, _ columns: [(String, ObjectRights.Operation)],
         _ cell: PermissionCell, _ width: Int
     ) {
-        let usable = objects.filter(\.allowsAny)
-        let listed = (usable + objects.filter { !$0.allowsAny }).prefix(Self.maxListed)
+        let usableObjects = objects.filter(\.allowsAny)
+        let listedObjects = (usableObjects + objects.filter { !$0.allowsAny }).prefix(Self.maxListed)
         let cellWidth = width >= 64 ? 11 : 6
-        let nameWidth = max(
-            4, min(width - cellWidth * columns.count, listed.reduce(32) { max($0, TextWidth.of($1.name) + 2) }))
+        let preferredNameWidth = listedObjects.reduce(32) { max($0, TextWidth.of($1.name) + 2) }
+        let widthBesideCells = width - cellWidth * columns.count
+        let nameWidth = max(4, min(widthBesideCells, preferredNameWidth))
         func line(_ name: String, _ width: Int, _ cells: [String]) -> String {
             TextWidth.padRight(TextWidth.cutMiddle(name, width - 1), width)
                 + cells.map { TextWidth.padRight(TextWidth.cutEnd($0, cellWidth - 1), cellWidth) }.joined()
         }
-        let counts = "\(title) \(usable.count.grouped) of \(objects.count.grouped) usable"
+        let counts = "\(title) \(usableObjects.count.grouped) of \(objects.count.grouped) usable"
         head(line(counts, nameWidth + 2, columns.map(\.0)))
         let topics = cell.topics
-        for object in listed {
+        for object in listedObjects {
             let topic = object.isTopic ? topics.first { $0.exchange.exact == object.name.exact } : nil
             let cells = columns.map { Self.word(object, $1, topic) }
             let id = ObjectID(vhost: cell.vhost, name: object.name)
@@ -90,8 +91,8 @@ extension ObjectDetail {
                     line(object.name.isEmpty ? "(default)" : object.name, nameWidth, cells),
                     object.allowsAny ? .text : .dim, Link(opens: object.isQueue ? .queue(id) : .exchange(id))))
         }
-        if objects.count > listed.count {
-            lines.append(.row("and \((objects.count - listed.count).grouped) more", .dim, nil))
+        if objects.count > listedObjects.count {
+            lines.append(.row("and \((objects.count - listedObjects.count).grouped) more", .dim, nil))
         }
     }
 

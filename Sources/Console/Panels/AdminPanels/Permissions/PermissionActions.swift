@@ -35,9 +35,9 @@ extension Action {
         footerRank: 4,
         run: { state in
             state.act(on: state.targetCell) { cell in
-                state.chooseTopic(of: cell, verb: "Edit", orNew: true) { state, known in
-                    let texts = known.map { [$0.exchange, $0.write, $0.read] } ?? []
-                    return [.form(.topicPermission(cell, known, at: state.now), editing: texts)]
+                state.chooseTopic(of: cell, verb: "Edit", orNew: true) { state, existingPermission in
+                    let texts = existingPermission.map { [$0.exchange, $0.write, $0.read] } ?? []
+                    return [.form(.topicPermission(cell, existingPermission, at: state.now), editing: texts)]
                 }
             }
         })
@@ -49,8 +49,8 @@ extension Action {
         needs: [.tag(.administrator), .topicPermissions, .cellWithTopics], footerRank: 4,
         run: { state in
             state.act(on: state.targetCell) { cell in
-                state.chooseTopic(of: cell, verb: "Clear", orNew: false) { state, known in
-                    known.map { [.confirm(.clearTopicPermission($0))] } ?? []
+                state.chooseTopic(of: cell, verb: "Clear", orNew: false) { state, existingPermission in
+                    existingPermission.map { [.confirm(.clearTopicPermission($0))] } ?? []
                 }
             }
         })
@@ -139,12 +139,13 @@ extension Mutation {
     }
 
     /// Clears a topic permission. This widens the user's access, because all routing keys are then allowed.
-    static func clearTopicPermission(_ known: TopicPermissionInfo) -> Mutation {
-        let id = Setting.topicPermission(known).id
-        let title = "topic permission of \(known.user) on \(known.exchange)"
+    static func clearTopicPermission(_ permission: TopicPermissionInfo) -> Mutation {
+        let id = Setting.topicPermission(permission).id
+        let title = "topic permission of \(permission.user) on \(permission.exchange)"
         return clear("topic permission", id, title: title) { endpoint throws(EndpointError) in
-            let topics = try await ListedUser.read(endpoint, user: known.user).topicPermissions(in: known.vhost)
-            guard let topic = topics.first(where: { $0.exchange.exact == known.exchange.exact }) else {
+            let topics = try await ListedUser.read(endpoint, user: permission.user).topicPermissions(
+                in: permission.vhost)
+            guard let topic = topics.first(where: { $0.exchange.exact == permission.exchange.exact }) else {
                 throw .notFound(id.description)
             }
             return BlastRadius { _ in
@@ -162,13 +163,13 @@ extension Form {
 
     /// Sets the permission of a cell.
     static func permission(_ cell: PermissionCell, at now: Duration) -> Form {
-        let known = cell.permission
+        let currentPermission = cell.permission
         return Form(
             "Permission of \(cell.title)", verb: "Set",
             fields: [
-                expression(.configure, known?.configure, "Names to declare and delete"),
-                expression(.write, known?.write, "Exchanges to publish to, queues to bind"),
-                expression(.read, known?.read, "Queues to consume and purge, exchanges to bind from"),
+                expression(.configure, currentPermission?.configure, "Names to declare and delete"),
+                expression(.write, currentPermission?.write, "Exchanges to publish to, queues to bind"),
+                expression(.read, currentPermission?.read, "Queues to consume and purge, exchanges to bind from"),
             ], at: now
         ) { fields throws(Problem) in
             for field in fields { try check(expression: field.text, field: field.key) }
@@ -180,8 +181,10 @@ extension Form {
         }
     }
 
-    /// Sets a new topic permission of a cell, or changes a known one.
-    static func topicPermission(_ cell: PermissionCell, _ known: TopicPermissionInfo?, at now: Duration) -> Form {
+    /// Sets a new topic permission of a cell, or changes an existing one.
+    static func topicPermission(_ cell: PermissionCell, _ existingPermission: TopicPermissionInfo?, at now: Duration)
+        -> Form
+    {
         let topicExchanges = Names(resources: [.exchanges]) { _, _, monitor in
             (monitor.exchanges.value?.items ?? []).filter { $0.vhost.exact == cell.vhost.exact && $0.type == "topic" }
                 .map(\.name)
@@ -190,9 +193,11 @@ extension Form {
             "Topic permission of \(cell.title)", verb: "Set",
             warning: cell.permission == nil ? "It has no effect until the user has a permission in this vhost." : nil,
             fields: [
-                .text(.exchange, known?.exchange ?? "").completing(topicExchanges).hint("a topic exchange"),
-                expression(.write, known?.write, "Keys to publish with; {username} and {vhost} are filled in"),
-                expression(.read, known?.read, "Keys to bind with; {username} and {vhost} are filled in"),
+                .text(.exchange, existingPermission?.exchange ?? "").completing(topicExchanges).hint(
+                    "a topic exchange"),
+                expression(
+                    .write, existingPermission?.write, "Keys to publish with; {username} and {vhost} are filled in"),
+                expression(.read, existingPermission?.read, "Keys to bind with; {username} and {vhost} are filled in"),
             ], at: now
         ) { fields throws(Problem) in
             try check(newName: fields[.exchange].text, field: .exchange, of: "topic exchange", taken: [])
@@ -205,7 +210,7 @@ extension Form {
         }
     }
 
-    private static func expression(_ key: FieldKey, _ known: String?, _ meaning: String) -> Field {
-        (known.map { Field.text(key, $0) } ?? .suggestion(key, ".*")).hint("\(meaning): \(expressionHint)")
+    private static func expression(_ key: FieldKey, _ currentExpression: String?, _ meaning: String) -> Field {
+        (currentExpression.map { Field.text(key, $0) } ?? .suggestion(key, ".*")).hint("\(meaning): \(expressionHint)")
     }
 }

@@ -16,42 +16,46 @@ enum PermissionMatrixView {
         let longestUser = list.rows.reduce(8) { max($0, TextWidth.of($1.ref.name)) }
         let nameWidth = min(longestUser, area.columns / 3)
         let vhosts = state.matrixVhosts
-        let cellsWidth = max(1, area.columns - nameWidth - 3)
+        let matrixWidth = max(1, area.columns - nameWidth - 3)
         let longestVhost = vhosts.reduce(7) { max($0, TextWidth.of($1)) }
-        let width = min(cellsWidth, max(min(longestVhost, 20) + 2, min(56, cellsWidth / max(1, vhosts.count))))
-        let cursor = vhosts.firstIndex { $0.exact == state.selectedMatrixVhost.exact } ?? 0
+        let widthForVhostName = min(longestVhost, 20) + 2
+        let equalShare = min(56, matrixWidth / max(1, vhosts.count))
+        let cellWidth = min(matrixWidth, max(widthForVhostName, equalShare))
+        let columnsPerPage = matrixWidth / cellWidth
+        let selectedColumn = vhosts.firstIndex { $0.exact == state.selectedMatrixVhost.exact } ?? 0
         // Scroll the columns a whole page at a time, so that they stay in place while the selection moves.
-        let first = cursor - cursor % (cellsWidth / width)
-        let shown = vhosts.enumerated().dropFirst(first).prefix(cellsWidth / width)
-        func column(_ place: Int) -> Int { area.column + nameWidth + 3 + (place - first) * width }
+        let firstColumn = selectedColumn - selectedColumn % columnsPerPage
+        let visibleVhosts = vhosts.enumerated().dropFirst(firstColumn).prefix(columnsPerPage)
+        func column(_ index: Int) -> Int { area.column + nameWidth + 3 + (index - firstColumn) * cellWidth }
 
         canvas.put("USER", .header, column: area.column + 1, row: area.row)
-        for (place, vhost) in shown {
-            let role: ThemeRole = place == cursor ? .title : .header
-            canvas.put(TextWidth.cutMiddle(vhost, width - 2), role, column: column(place) + 1, row: area.row)
+        for (index, vhost) in visibleVhosts {
+            let role: ThemeRole = index == selectedColumn ? .title : .header
+            canvas.put(TextWidth.cutMiddle(vhost, cellWidth - 2), role, column: column(index) + 1, row: area.row)
         }
         for (line, row) in list.rows.dropFirst(offset).prefix(max(0, area.rows - 1)).enumerated() {
             guard let user = row.item as? ListedUser else { continue }
-            let top = area.row + 1 + line
+            let screenRow = area.row + 1 + line
             let isSelected = offset + line == selected
             canvas.put(
                 (isSelected ? ">" : " ") + TextWidth.cutMiddle(user.name, nameWidth), isSelected ? .title : .text,
-                column: area.column, row: top)
-            for (place, vhost) in shown {
+                column: area.column, row: screenRow)
+            for (index, vhost) in visibleVhosts {
                 let cell = PermissionCell(user: user, vhost: vhost)
-                let text = TextWidth.cutEnd(text(cell, isWide: width >= wideCell), max(0, width - 2))
+                let text = TextWidth.cutEnd(text(cell, isWide: cellWidth >= wideCell), max(0, cellWidth - 2))
                 let freshRole: ThemeRole = cell.permission == nil ? .dim : .text
                 let role = state.showsOldFigures ? .stale : freshRole
-                if isSelected, place == cursor {
-                    canvas.put("[\(text)]", .focus, column: column(place), row: top)
+                if isSelected, index == selectedColumn {
+                    canvas.put("[\(text)]", .focus, column: column(index), row: screenRow)
                 } else {
-                    canvas.put(text, role, column: column(place) + 1, row: top)
+                    canvas.put(text, role, column: column(index) + 1, row: screenRow)
                 }
             }
         }
         let box = state.listLayout.box
-        if shown.count < vhosts.count {
-            canvas.putInCorner(["vhosts \(first + 1)-\(first + shown.count) of \(vhosts.count) ←→"], .key, of: box)
+        if visibleVhosts.count < vhosts.count {
+            canvas.putInCorner(
+                ["vhosts \(firstColumn + 1)-\(firstColumn + visibleVhosts.count) of \(vhosts.count) ←→"], .key, of: box)
         }
         if !list.rows.isEmpty { canvas.putInBorder([(legend, .dim)], column: 2, row: box.endRow - 1, of: box) }
     }

@@ -34,7 +34,8 @@ package struct PermissionsPanel: ListPanel {
     package static func detailed(_ state: any PanelContext) -> ObjectRef? {
         let totals = state.monitor.overview.value?.objectTotals
         let isSmall = both(totals?.queues, totals?.exchanges).map { max($0, $1) <= EndpointCapabilities.largestPage }
-        return state.list.opened ?? (state.isTall && isSmall == true ? state.list.selection : nil)
+        if let openCell = state.list.opened { return openCell }
+        return state.isTall && isSmall == true ? state.list.selection : nil
     }
 
     package static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? {
@@ -48,8 +49,9 @@ package struct PermissionsPanel: ListPanel {
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
         guard action == .columnsLeft || action == .columnsRight else { return nil }
         let vhosts = state.matrixVhosts
-        guard let place = vhosts.firstIndex(where: { $0.exact == state.selectedMatrixVhost.exact }) else { return [] }
-        vhost = vhosts[min(max(0, place + (action == .columnsLeft ? -1 : 1)), vhosts.count - 1)]
+        guard let index = vhosts.firstIndex(where: { $0.exact == state.selectedMatrixVhost.exact }) else { return [] }
+        let step = action == .columnsLeft ? -1 : 1
+        vhost = vhosts[min(max(0, index + step), vhosts.count - 1)]
         return []
     }
 }
@@ -79,8 +81,8 @@ extension PanelContext {
     /// The vhost of the selected column.
     var selectedMatrixVhost: String? {
         let vhosts = matrixVhosts
-        let chosen = self[PermissionsPanel.self].vhost
-        return vhosts.first { $0.exact == chosen.exact } ?? vhosts.first
+        let chosenVhost = self[PermissionsPanel.self].vhost
+        return vhosts.first { $0.exact == chosenVhost.exact } ?? vhosts.first
     }
 
     /// The cell that a reference names; for a row, its cell in the selected column. Nil if the user is not listed.
@@ -108,9 +110,9 @@ private func words(_ state: any PanelContext) -> RowDescription? {
 /// A line for each permission and each topic permission.
 private func export(_ rows: [ObjectRow]) -> TableExport {
     let users = rows.compactMap { $0.item as? ListedUser }
-    let names = users.flatMap(\.permissions).map { [$0.user, $0.vhost, "", $0.configure, $0.write, $0.read] }
-    let keys = users.flatMap(\.topicPermissions).map { [$0.user, $0.vhost, $0.exchange, "", $0.write, $0.read] }
+    let permissionRows = users.flatMap(\.permissions).map { [$0.user, $0.vhost, "", $0.configure, $0.write, $0.read] }
+    let topicRows = users.flatMap(\.topicPermissions).map { [$0.user, $0.vhost, $0.exchange, "", $0.write, $0.read] }
     return TableExport(
         name: "permissions", heads: ["user", "vhost", "topic exchange", "configure", "write", "read"],
-        rows: names + keys)
+        rows: permissionRows + topicRows)
 }

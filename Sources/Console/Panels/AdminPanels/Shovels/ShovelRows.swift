@@ -36,10 +36,12 @@ enum ShovelRows {
 
 /// A URI for a narrow column: host, port and vhost. A URI without a host means the broker itself.
 func brokerTitle(_ uri: String) -> String {
-    guard let rest = uri.split(separator: "://", maxSplits: 1, omittingEmptySubsequences: false).dropFirst().first
-    else { return uri }
-    let place = rest.split(separator: "@", omittingEmptySubsequences: false).last?.prefix { $0 != "?" } ?? ""
-    return place.isEmpty || place.hasPrefix("/") ? "this broker\(place.isEmpty ? "" : " ")\(place)" : String(place)
+    let parts = uri.split(separator: "://", maxSplits: 1, omittingEmptySubsequences: false)
+    guard let afterScheme = parts.dropFirst().first else { return uri }
+    let afterLogin = afterScheme.split(separator: "@", omittingEmptySubsequences: false).last
+    let location = afterLogin?.prefix { $0 != "?" } ?? ""
+    let lacksHost = location.isEmpty || location.hasPrefix("/")
+    return lacksHost ? "this broker\(location.isEmpty ? "" : " ")\(location)" : String(location)
 }
 
 extension ShovelInfo {

@@ -84,22 +84,22 @@ struct UserChange: Hashable, Sendable {
     /// Applies the change. To keep the password, this reads the stored hash and writes it back, because the broker
     /// removes the password of a user that is saved without one.
     func send(to endpoint: any Configuring) async throws(EndpointError) {
-        let stored = try await endpoint.settings([.user], vhost: nil, name: name).users.first
-        if isNew, stored != nil { throw .notBegun("the change", reason: "user '\(name)' already exists") }
-        if !isNew, stored == nil { throw .notFound("user '\(name)'") }
-        let tags = (keepsTags ? stored?.tags : nil) ?? tags
+        let storedUser = try await endpoint.settings([.user], vhost: nil, name: name).users.first
+        if isNew, storedUser != nil { throw .notBegun("the change", reason: "user '\(name)' already exists") }
+        if !isNew, storedUser == nil { throw .notFound("user '\(name)'") }
+        let tags = (keepsTags ? storedUser?.tags : nil) ?? tags
         var user = UserInfo(name: name, tags: tags)
         switch password {
         case .kept:
-            user.passwordHash = stored?.passwordHash ?? ""
-            user.hashingAlgorithm = stored?.hashingAlgorithm
+            user.passwordHash = storedUser?.passwordHash ?? ""
+            user.hashingAlgorithm = storedUser?.hashingAlgorithm
         case .new(let text): user.password = text
         case .removed: break
         }
         // Write an existing user after its limits: if it is the console's own login, the broker may refuse every
         // request afterwards. A new user must exist before its limits can be set.
         if !isNew { try await limits.send(to: endpoint, as: Setting.userLimit) }
-        if isNew || password != .kept || tags != stored?.tags { try await endpoint.set([.user(user)]) }
+        if isNew || password != .kept || tags != storedUser?.tags { try await endpoint.set([.user(user)]) }
         if isNew { try await limits.send(to: endpoint, as: Setting.userLimit) }
     }
 }
@@ -136,10 +136,10 @@ extension Mutation {
         var mutation = clear("user", Setting.ID(.user, name: name)) { endpoint throws(EndpointError) in
             let vhosts = try await ListedUser.read(endpoint, user: name).permissions.map(\.vhost)
             let connections = try await endpoint.everyConnection(vhost: nil).filter { $0.user.exact == name.exact }
-            let open = connections.count.counting("open connection")
+            let connectionsText = connections.count.counting("open connection")
             return BlastRadius(needsTypedName: isLogin) { age in
                 (isLogin ? ["This console is logged in as this user, and stops working at once."] : []) + [
-                    "It has \(open)\(connections.isEmpty ? "" : ", which the broker closes") (\(age)).",
+                    "It has \(connectionsText)\(connections.isEmpty ? "" : ", which the broker closes") (\(age)).",
                     vhosts.isEmpty
                         ? "It has no permissions." : "Its permissions in \(Figures.some(vhosts)) are deleted.",
                     "This cannot be undone.",
@@ -152,60 +152,64 @@ extension Mutation {
 }
 
 extension Form {
-    /// The form to add a user, or to edit the `known` one. It asks for confirmation if the change would lock this
+    /// The form to add a user, or to edit an existing one. It asks for confirmation if the change would lock this
     /// console out.
-    package static func user(_ known: ListedUser?, _ state: any PanelContext) -> Form {
-        let fields = userFields(known, hasLimits: state.monitor.capabilities?.hasUserLimits != false)
-        let taken = state.monitor[.users].value?.map(\.name) ?? []
-        let (title, verb) = known.map { ("Edit user \($0.name)", "Save") } ?? ("Add a user", "Add")
-        guard let known, known.name.exact == state.login.exact else {
+    package static func user(_ existingUser: ListedUser?, _ state: any PanelContext) -> Form {
+        let fields = userFields(existingUser, hasLimits: state.monitor.capabilities?.hasUserLimits != false)
+        let takenNames = state.monitor[.users].value?.map(\.name) ?? []
+        let (title, verb) = existingUser.map { ("Edit user \($0.name)", "Save") } ?? ("Add a user", "Add")
+        guard let existingUser, existingUser.name.exact == state.login.exact else {
             return Form(title, verb: verb, fields: fields, at: state.now) { fields throws(Problem) in
-                .setUser(try userChange(fields, known, taken: taken))
+                .setUser(try userChange(fields, existingUser, taken: takenNames))
             }
         }
-        let warning = "This console is logged in as \(known.name)."
+        let warning = "This console is logged in as \(existingUser.name)."
         return .leading(title, verb: verb, warning: warning, fields: fields, at: state.now) { fields throws(Problem) in
-            let change = try userChange(fields, known, taken: taken)
+            let change = try userChange(fields, existingUser, taken: takenNames)
             return { _ in [change.lockOut.isEmpty ? .send(.setUser(change)) : .confirm(.setUser(change))] }
         }
     }
 
-    private static func userFields(_ known: ListedUser?, hasLimits: Bool) -> [Field] {
+    private static func userFields(_ existingUser: ListedUser?, hasLimits: Bool) -> [Field] {
         let tags = EndpointUser.Tag.allCases.map(\.rawValue) + ["impersonator"]
         let password = Field.secret(.password)
-        return (known == nil ? [.text(.name)] : []) + [
-            known?.hasPassword == true ? password.hint("empty keeps the password") : password, .secret(.passwordAgain),
-            .flag(.noPassword, known?.hasPassword == false).hint("for a user that logs in with a certificate"),
-            .text(.tags, known?.tags.joined(separator: " ") ?? "").completing(.fixed(tags, areWords: true))
+        return (existingUser == nil ? [.text(.name)] : []) + [
+            existingUser?.hasPassword == true ? password.hint("empty keeps the password") : password,
+            .secret(.passwordAgain),
+            .flag(.noPassword, existingUser?.hasPassword == false).hint("for a user that logs in with a certificate"),
+            .text(.tags, existingUser?.tags.joined(separator: " ") ?? "").completing(.fixed(tags, areWords: true))
                 .hint("for the management API; an application needs none"),
-        ] + (hasLimits ? LimitChanges.fields(ListedUser.limitNames, known?.limits ?? [:]) : [])
+        ] + (hasLimits ? LimitChanges.fields(ListedUser.limitNames, existingUser?.limits ?? [:]) : [])
     }
 
-    private static func userChange(_ fields: [Field], _ known: ListedUser?, taken: [String]) throws(Problem)
+    private static func userChange(_ fields: [Field], _ existingUser: ListedUser?, taken takenNames: [String])
+        throws(Problem)
         -> UserChange
     {
-        let name = known?.name ?? fields[.name].text
-        if known == nil { try check(newName: name, field: .name, of: "user", taken: taken) }
-        let text = fields[.password].text
-        let hasNone = fields[.noPassword].isOn
+        let name = existingUser?.name ?? fields[.name].text
+        if existingUser == nil { try check(newName: name, field: .name, of: "user", taken: takenNames) }
+        let typedPassword = fields[.password].text
+        let wantsNoPassword = fields[.noPassword].isOn
         let password: UserChange.Password
-        if !text.isEmpty {
-            guard text == fields[.passwordAgain].text else {
+        if !typedPassword.isEmpty {
+            guard typedPassword == fields[.passwordAgain].text else {
                 throw Problem(.passwordAgain, "type the same password again")
             }
-            guard !hasNone else {
+            guard !wantsNoPassword else {
                 throw Problem(.noPassword, "switch this off, or clear the password field")
             }
-            password = .new(text)
-        } else if hasNone == (known?.hasPassword == false), known != nil {
+            password = .new(typedPassword)
+        } else if let existingUser, wantsNoPassword == !existingUser.hasPassword {
+            // The user has neither typed a password nor changed the "no password" switch.
             password = .kept
         } else {
-            guard hasNone else { throw Problem(.password, "type a password, or switch on \"no password\"") }
+            guard wantsNoPassword else { throw Problem(.password, "type a password, or switch on \"no password\"") }
             password = .removed
         }
         let tags = tags(fields[.tags].text)
         return UserChange(
-            name: name, isNew: known == nil, password: password, tags: tags, keepsTags: tags == known?.tags,
-            limits: try LimitChanges(fields, ListedUser.limitNames, of: name, known: known?.limits ?? [:]))
+            name: name, isNew: existingUser == nil, password: password, tags: tags,
+            keepsTags: tags == existingUser?.tags,
+            limits: try LimitChanges(fields, ListedUser.limitNames, of: name, known: existingUser?.limits ?? [:]))
     }
 }

@@ -49,12 +49,12 @@ package struct UsersPanel: ListPanel {
             state.pageRequest.vhost.map { " in \($0)" },
             channels.value.flatMap { $0.isWhole ? nil : " among \($0.items.count.grouped) loaded" },
         ]
-        let own = RelatedObjects.List(
+        let channelList = RelatedObjects.List(
             "Channels of \(name)" + scope.compactMap { $0 }.joined(),
             (channels.value?.items ?? []).filter { $0.user.exact == name.exact }, ChannelRows.columns,
             empty: channels.absence
                 ?? (state.monitor.areStatisticsOff ? "Unknown: statistics are off." : "None is open."))
-        return RelatedObjects(lists: [own])
+        return RelatedObjects(lists: [channelList])
     }
 }
 

@@ -42,19 +42,19 @@ extension Mutation {
     /// Adds the user, and gives it a permission that matches nothing in every vhost. RabbitMQ requires some permission
     /// in a vhost before it lists that vhost's queues to a user.
     fileprivate static func addWatcher(_ change: UserChange) -> Mutation {
-        let plain = setUser(change)
+        let addUser = setUser(change)
         return Mutation(
-            words: plain.words, target: plain.target, changes: plain.changes,
-            logged: plain.logged.merging(["permissions": "^$ in every vhost"]) { $1 }, request: change,
+            words: addUser.words, target: addUser.target, changes: addUser.changes,
+            logged: addUser.logged.merging(["permissions": "^$ in every vhost"]) { $1 }, request: change,
             perform: { context throws(EndpointError) in
                 let vhosts = try await context.endpoint.vhosts()
-                _ = try await plain.perform(context)
+                _ = try await addUser.perform(context)
                 try await context.endpoint.configuring.set(
                     vhosts.map {
                         .permission(
                             PermissionInfo(user: change.name, vhost: $0.name, configure: "^$", write: "^$", read: "^$"))
                     })
                 return .accepted
-            }, creates: plain.creates)
+            }, creates: addUser.creates)
     }
 }

@@ -104,20 +104,22 @@ extension BlastRadius {
         }
         if let reason = vhost.info.protection { throw .notBegun("the deletion", reason: reason) }
         let definitions = try await endpoint.configuring.definitions(vhost: name)
-        let connections = try await endpoint.connections(ListRequest(vhost: name)).filteredCount
+        let connectionCount = try await endpoint.connections(ListRequest(vhost: name)).filteredCount
         // Definitions leave out exclusive queues, so list the queues instead if the user has permission to.
-        let queues =
+        let queueCount =
             vhost.info.isClosed ? definitions.queues?.count ?? 0 : try await endpoint.everyQueue(vhost: name).count
-        let exchanges = (definitions.exchanges ?? []).count { !$0.isReserved }
-        let settings = (definitions.policies?.count ?? 0) + (definitions.parameters?.count ?? 0)
+        let exchangeCount = (definitions.exchanges ?? []).count { !$0.isReserved }
+        let settingCount = (definitions.policies?.count ?? 0) + (definitions.parameters?.count ?? 0)
         let users = (vhost.permissions ?? []).map(\.user)
-        let messages = vhost.info.messages ?? (queues == 0 ? 0 : nil)
+        let messages = vhost.info.messages ?? (queueCount == 0 ? 0 : nil)
+        let messagesText = messages.map(Figures.messages) ?? "an unknown number of messages"
+        let exchangesText = exchangeCount.counting("exchange")
         return BlastRadius(lostMessages: messages, needsTypedName: true) { age in
             [
-                "\(queues.counting("queue")) with \(messages.map(Figures.messages) ?? "an unknown number of messages") "
+                "\(queueCount.counting("queue")) with \(messagesText) "
                     + "will be deleted (\(age)).",
-                "\(connections.counting("connection")) will be closed.",
-                "Also deleted: \(exchanges.counting("exchange")), its policies, limits and parameters (\(settings))"
+                "\(connectionCount.counting("connection")) will be closed.",
+                "Also deleted: \(exchangesText), its policies, limits and parameters (\(settingCount))"
                     + (users.isEmpty ? "." : ", and the permissions of \(Figures.some(users))."),
                 "This cannot be undone.",
             ]
@@ -126,47 +128,49 @@ extension BlastRadius {
 }
 
 extension Form {
-    /// The form to add a vhost, or to edit the `known` one. It has only the fields that this broker can change.
-    package static func vhost(_ known: ListedVhost?, _ state: any PanelContext) -> Form {
+    /// The form to add a vhost, or to edit an existing one. It has only the fields that this broker can change.
+    package static func vhost(_ existingVhost: ListedVhost?, _ state: any PanelContext) -> Form {
         let broker = state.monitor.capabilities
-        let taken = state.monitor[.listedVhosts].value?.map(\.info.name) ?? []
-        let canEditMetadata = known == nil || broker?.changesVhostDescriptions != false
-        var fields: [Field] = known == nil ? [.text(.name)] : []
+        let takenNames = state.monitor[.listedVhosts].value?.map(\.info.name) ?? []
+        let canEditMetadata = existingVhost == nil || broker?.changesVhostDescriptions != false
+        var fields: [Field] = existingVhost == nil ? [.text(.name)] : []
         if canEditMetadata {
-            fields.append(.text(.description, known?.info.description ?? ""))
+            fields.append(.text(.description, existingVhost?.info.description ?? ""))
             fields.append(
-                .text(.tags, known?.info.tags?.joined(separator: " ") ?? "").hint("separated by spaces"))
+                .text(.tags, existingVhost?.info.tags?.joined(separator: " ") ?? "").hint("separated by spaces"))
         }
         // `typeNames` holds the choices that are real queue types, which excludes "broker's default".
-        let knownType = known?.info.defaultQueueType.flatMap { $0.isEmpty ? nil : $0 }
-        let typeNames = (broker?.queueTypes.map(\.rawValue) ?? []) + [knownType].compactMap { $0 }
+        let currentType = existingVhost?.info.defaultQueueType.flatMap { $0.isEmpty ? nil : $0 }
+        let typeNames = (broker?.queueTypes.map(\.rawValue) ?? []) + [currentType].compactMap { $0 }
         if let broker, broker.hasDefaultQueueType {
             // A default type cannot be unset over HTTP, so "broker's default" is offered only while no type is set.
-            let type = known?.info.defaultQueueType
+            let type = existingVhost?.info.defaultQueueType
             let types = broker.queueTypes.map(\.rawValue)
-            let others = types.contains(type ?? "") ? [] : [type ?? "broker's default"]
+            let extraChoices = types.contains(type ?? "") ? [] : [type ?? "broker's default"]
             fields.append(
-                .choice(.queueType, others + types, type)
+                .choice(.queueType, extraChoices + types, type)
                     .hint("for queues that are declared without a type from now on"))
         }
         return Form(
-            known.map { "Edit vhost \($0.info.name)" } ?? "Add a vhost", verb: known == nil ? "Add" : "Save",
+            existingVhost.map { "Edit vhost \($0.info.name)" } ?? "Add a vhost",
+            verb: existingVhost == nil ? "Add" : "Save",
             warning: canEditMetadata ? nil : "\(broker?.productTitle ?? "") cannot change a description or tags.",
-            fields: fields + LimitChanges.fields(ListedVhost.limitNames, known?.limits ?? [:]), at: state.now
+            fields: fields + LimitChanges.fields(ListedVhost.limitNames, existingVhost?.limits ?? [:]), at: state.now
         ) { fields throws(Problem) in
-            let name = known?.info.name ?? fields[.name].text
-            if known == nil { try check(newName: name, field: .name, of: "vhost", taken: taken) }
+            let name = existingVhost?.info.name ?? fields[.name].text
+            if existingVhost == nil { try check(newName: name, field: .name, of: "vhost", taken: takenNames) }
             let metadata = VhostMetadata(
                 name: name, description: fields[.description].text, tags: tags(fields[.tags].text),
                 defaultQueueType: typeNames.first { $0 == fields[.queueType].text })
-            let limits = try LimitChanges(fields, ListedVhost.limitNames, of: name, known: known?.limits ?? [:])
+            let limits = try LimitChanges(fields, ListedVhost.limitNames, of: name, known: existingVhost?.limits ?? [:])
             // What the user has not changed is not written: another administrator may have changed it meanwhile.
-            let shown = known.map {
+            let originalMetadata = existingVhost.map {
                 VhostMetadata(
                     name: name, description: $0.info.description ?? "", tags: $0.info.tags ?? [],
                     defaultQueueType: $0.info.defaultQueueType)
             }
-            return .setVhost(name, canEditMetadata && metadata != shown ? metadata : nil, limits, isNew: known == nil)
+            let changesMetadata = canEditMetadata && metadata != originalMetadata
+            return .setVhost(name, changesMetadata ? metadata : nil, limits, isNew: existingVhost == nil)
         }
     }
 }

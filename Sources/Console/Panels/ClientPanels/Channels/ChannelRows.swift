@@ -57,9 +57,11 @@ package enum ChannelRows {
     }
 
     private static func prefetch(_ channel: ChannelInfo) -> (text: String, number: Double?) {
-        if let all = channel.globalPrefetchCount, all > 0 { return ("\(Figures.count(all))*", Double(all)) }
-        guard let each = channel.prefetchCount else { return (Figures.notProvided, nil) }
-        return each == 0 ? ("∞", .infinity) : (Figures.count(each), Double(each))
+        if let sharedLimit = channel.globalPrefetchCount, sharedLimit > 0 {
+            return ("\(Figures.count(sharedLimit))*", Double(sharedLimit))
+        }
+        guard let consumerLimit = channel.prefetchCount else { return (Figures.notProvided, nil) }
+        return consumerLimit == 0 ? ("∞", .infinity) : (Figures.count(consumerLimit), Double(consumerLimit))
     }
 
     private static func words(_ channel: ChannelInfo) -> String {
@@ -77,9 +79,9 @@ package enum ChannelRows {
                 "publishes \(Figures.rate(publishes))/s without confirms: the publisher will not notice lost messages."
         }
         if channel.transactional == true {
-            let open = Figures.count(channel.messagesUncommitted)
-            return
-                "transactional; \(open) publishes and \(Figures.count(channel.acksUncommitted)) acks not committed."
+            let uncommittedPublishes = Figures.count(channel.messagesUncommitted)
+            let uncommittedAcks = Figures.count(channel.acksUncommitted)
+            return "transactional; \(uncommittedPublishes) publishes and \(uncommittedAcks) acks not committed."
         }
         guard let consumers = channel.consumerCount else { return "the broker reports no statistics for it." }
         return switch consumers {
@@ -110,11 +112,11 @@ extension ChannelInfo {
     package var refusedRate: Double? {
         guard confirm == true, let publish = messageStats?.publish, let confirms = messageStats?.confirm,
             let (publishRate, confirmRate) = both(publish.rate, confirms.rate),
-            let waiting = messagesUnconfirmed.map(Double.init)
+            let waitingCount = messagesUnconfirmed.map(Double.init)
         else { return nil }
         let neverConfirmed = Double(publish.value) - Double(confirms.value)
-        let countersShowNacks = neverConfirmed > waiting + max(1, publishRate)
-        let ratesShowNacks = publishRate - confirmRate - waiting > publishRate / 10
+        let countersShowNacks = neverConfirmed > waitingCount + max(1, publishRate)
+        let ratesShowNacks = publishRate - confirmRate - waitingCount > publishRate / 10
         return countersShowNacks && ratesShowNacks ? publishRate - confirmRate : nil
     }
 }

@@ -19,12 +19,12 @@ package struct ChannelsPanel: ListPanel {
     package init() {}
 
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
-        guard let listed = state.monitor.channels.value?.items.first(where: { $0.name == ref.id.name }) else {
+        guard let listedChannel = state.monitor.channels.value?.items.first(where: { $0.name == ref.id.name }) else {
             return nil
         }
         // Only the response for a single channel lists its consumers.
-        guard let channel = state.monitor.detail.value?.channel, channel.name == listed.name else {
-            return ObjectDetail(listed)
+        guard let channel = state.monitor.detail.value?.channel, channel.name == listedChannel.name else {
+            return ObjectDetail(listedChannel)
         }
         return ObjectDetail(channel)
     }

@@ -24,11 +24,11 @@ extension Action {
             let clients = state.panelType.clients(state)
             let changes = clients.map { Mutation.closeConnection($0.connection, of: $0.name, reason: "closed by hand") }
             guard changes.count > 1 else { return state.act(on: changes.first) { [.confirm($0)] } }
-            let all = BulkDialog.Variant(mutations: changes) { _ in
+            let closeAll = BulkDialog.Variant(mutations: changes) { _ in
                 ["Deliveries that await a manual ack are requeued. Most clients reconnect."]
             }
             var question = BulkDialog(
-                "Close \(changes.count.counting("connection"))?", button: "Close", all, at: state.now)
+                "Close \(changes.count.counting("connection"))?", button: "Close", closeAll, at: state.now)
             question.objects = clients.map { "\($0.name) (user \($0.user ?? Figures.notProvided))" }
             return [.confirmAll(question)]
         })

@@ -88,10 +88,10 @@ extension ObjectDetail {
         add("received", traffic(connection.received))
         add("sent", traffic(connection.sent))
         add("sends waiting", connection.sendPending.map(\.grouped))
-        let own = channels.filter { $0.connectionName == connection.name }
-        if !own.isEmpty {
+        let ownChannels = channels.filter { $0.connectionName == connection.name }
+        if !ownChannels.isEmpty {
             head("CHANNELS")
-            for channel in own {
+            for channel in ownChannels {
                 let mode = ChannelRows.mode(channel)
                 let unacked = Figures.count(channel.messagesUnacknowledged)
                 lines.append(

@@ -42,14 +42,15 @@ package struct ConnectionsPanel: ListPanel {
     }
 
     package static func relatedObjects(_ ref: ObjectRef, _ state: any PanelContext) -> RelatedObjects {
-        let own = (state.monitor.channels.value?.items ?? []).filter { $0.connectionName == ref.id.name }
-        let channels = own.isEmpty ? [] : [RelatedObjects.List("Its channels", own, ChannelRows.columns)]
+        let ownChannels = (state.monitor.channels.value?.items ?? []).filter { $0.connectionName == ref.id.name }
+        let channels =
+            ownChannels.isEmpty ? [] : [RelatedObjects.List("Its channels", ownChannels, ChannelRows.columns)]
         return RelatedObjects(lists: channels)
     }
 
     package static func clients(_ state: any PanelContext) -> [Client] {
         guard let name = state.list.target?.id.name else { return [] }
-        let listed = state.monitor.connections.value?.items.first { $0.name == name }
-        return [listed.map(Client.init) ?? Client(connection: name, name: name, vhost: "", user: nil)]
+        let connectionInfo = state.monitor.connections.value?.items.first { $0.name == name }
+        return [connectionInfo.map(Client.init) ?? Client(connection: name, name: name, vhost: "", user: nil)]
     }
 }

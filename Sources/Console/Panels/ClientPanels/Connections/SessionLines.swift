@@ -89,8 +89,8 @@ extension SessionInfo.Link {
         guard let address else { return nil }
         guard address.hasPrefix("/") else { return .queue(QueueID(vhost: vhost, name: address)) }
         let parts = address.split(separator: "/", omittingEmptySubsequences: false).dropFirst().map(String.init)
-        func id(_ place: Int) -> ObjectID? {
-            let name = parts.indices.contains(place) ? parts[place].removingPercentEncoding : nil
+        func id(_ index: Int) -> ObjectID? {
+            let name = parts.indices.contains(index) ? parts[index].removingPercentEncoding : nil
             return name.map { ObjectID(vhost: vhost, name: $0) }
         }
         switch parts.first {

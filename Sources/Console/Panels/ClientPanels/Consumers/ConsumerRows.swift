@@ -54,12 +54,17 @@ enum ConsumerRows {
         return consumer.info.ackRequired == false ? 0 : consumer.info.prefetchCount
     }
 
-    /// The time without an ack: "42s", ">42s", "-" if no ack is due, "–" if it is not known.
+    /// The time without an ack, such as "42s", or ">42s" if that is only a lower bound. It is a hyphen if no ack is
+    /// due, and `Figures.notProvided` if the time is unknown.
     static func waitText(_ consumer: ListedConsumer) -> String {
-        if let wait = consumer.ackWait, !wait.isLowerBound || wait.length >= .seconds(1) {
-            return (wait.isLowerBound ? ">" : "") + Figures.age(wait.length)
+        if let wait = consumer.ackWait {
+            if !wait.isLowerBound { return Figures.age(wait.length) }
+            // A lower bound of less than a second says nothing, so it is not shown.
+            if wait.length >= .seconds(1) { return ">" + Figures.age(wait.length) }
         }
-        return consumer.info.ackRequired == false || consumer.unacked == 0 ? "-" : Figures.notProvided
+        let usesAutoAck = consumer.info.ackRequired == false
+        let owesNoAck = usesAutoAck || consumer.unacked == 0
+        return owesNoAck ? "-" : Figures.notProvided
     }
 
     /// The description of a consumer mentions the time without an ack once it is this long.

@@ -14,11 +14,11 @@ package struct ConsumersPanel: ListPanel {
     package static let listing = Listing(
         ConsumerRows.columns, items: { $0.monitor[.consumers] }, ref: { $0.ref }, unlisted: { _ in nil },
         rows: { consumers, state in
-            consumers.map { listed in
-                var consumer = listed.withQueueClock(state.monitor.history)
-                let ofClient =
+            consumers.map { listedConsumer in
+                var consumer = listedConsumer.withQueueClock(state.monitor.history)
+                let clientProblems =
                     consumer.info.channelDetails?.connectionName.map { state.problems[.connection($0)] } ?? []
-                let problems = ofClient.filter {
+                let problems = clientProblems.filter {
                     $0.subject.type == .queue && $0.subject.id == consumer.info.queue && $0.kind != .silentPublisher
                 }
                 consumer.isBlocked = !problems.isEmpty

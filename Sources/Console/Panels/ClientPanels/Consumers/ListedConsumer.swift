@@ -30,9 +30,10 @@ struct ListedConsumer: Sendable {
 
     /// `twin` is the number of earlier AMQP 1.0 links with the same tag and queue. It keeps their IDs distinct.
     init(_ info: ConsumerInfo, channel: ChannelInfo?, twin: Int = 0) {
-        let place = info.channelDetails?.name ?? info.queue?.name ?? ""
+        let channelOrQueue = info.channelDetails?.name ?? info.queue?.name ?? ""
         id = ObjectID(
-            vhost: info.queue?.vhost ?? "", name: "\(info.consumerTag) on \(place)" + (twin > 0 ? " (\(twin + 1))" : "")
+            vhost: info.queue?.vhost ?? "",
+            name: "\(info.consumerTag) on \(channelOrQueue)" + (twin > 0 ? " (\(twin + 1))" : "")
         )
         self.info = info
         self.channel = channel
@@ -53,11 +54,12 @@ struct ListedConsumer: Sendable {
     /// queue's history can reach further back, because queues are polled on every panel, but consumers only on the
     /// Consumers panel.
     func withQueueClock(_ history: History) -> ListedConsumer {
-        guard let wait = ackWait, wait.isLowerBound, let points = info.queue.map(history.queue),
-            let (newest, lastAck) = both(points.last, points.lastAckTime), newest.ack != nil || newest.deliver != nil
-        else { return self }
+        guard let wait = ackWait, wait.isLowerBound, let points = info.queue.map(history.queue) else { return self }
+        guard let newestPoint = points.last, let lastAckTime = points.lastAckTime else { return self }
+        let queueReportsRates = newestPoint.ack != nil || newestPoint.deliver != nil
+        guard queueReportsRates else { return self }
         var consumer = self
-        consumer.ackWait?.length = max(wait.length, newest.time - lastAck)
+        consumer.ackWait?.length = max(wait.length, newestPoint.time - lastAckTime)
         return consumer
     }
 
@@ -104,13 +106,13 @@ extension PolledList<Page<ListedConsumer>> {
         _ endpoint: any Inspecting, vhost: String?
     ) async throws(EndpointError) -> Page<ListedConsumer> {
         let consumers = try await endpoint.consumers(vhost: vhost)
-        var missing = Set(consumers.prefix(maxConsumers).compactMap(\.channelDetails?.name))
+        var missingChannels = Set(consumers.prefix(maxConsumers).compactMap(\.channelDetails?.name))
         var channels: [ChannelInfo] = []
         var request = ListRequest(vhost: vhost)
-        while !missing.isEmpty, channels.count < maxConsumers {
+        while !missingChannels.isEmpty, channels.count < maxConsumers {
             let page = try await endpoint.channels(request)
             channels += page.items
-            missing.subtract(page.items.map(\.name))
+            missingChannels.subtract(page.items.map(\.name))
             if page.items.isEmpty || request.page >= page.pageCount { break }
             request.page += 1
         }
@@ -121,13 +123,13 @@ extension PolledList<Page<ListedConsumer>> {
 extension Page<ListedConsumer> {
     /// Creates a page of at most `maxConsumers` consumers, each paired with its channel.
     init(consumers: [ConsumerInfo], channels: [ChannelInfo]) {
-        let byName = Dictionary(channels.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
-        var links: [ConsumerInfo: Int] = [:]
+        let channelsByName = Dictionary(channels.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
+        var linkCounts: [ConsumerInfo: Int] = [:]
         let items = consumers.prefix(PolledList.maxConsumers).map { info in
             let name = info.channelDetails?.name
-            defer { if info.isLink { links[info, default: 0] += 1 } }
+            defer { if info.isLink { linkCounts[info, default: 0] += 1 } }
             return ListedConsumer(
-                info, channel: name.flatMap { byName[$0] }, twin: links[info] ?? 0)
+                info, channel: name.flatMap { channelsByName[$0] }, twin: linkCounts[info] ?? 0)
         }
         self.init(
             items: items.sorted { $0.id < $1.id }, page: 1, pageSize: PolledList.maxConsumers,
@@ -136,7 +138,8 @@ extension Page<ListedConsumer> {
 
     /// Compares each consumer with the same consumer at the previous poll.
     mutating func measureAckWaits(previous: Page<ListedConsumer>?, at now: Duration) {
-        let known = Dictionary((previous?.items ?? []).map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
-        for index in items.indices { items[index].measureAckWait(previous: known[items[index].id], at: now) }
+        let previousByID = Dictionary(
+            (previous?.items ?? []).map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
+        for index in items.indices { items[index].measureAckWait(previous: previousByID[items[index].id], at: now) }
     }
 }

@@ -37,6 +37,7 @@ enum ClusterStrip {
         let isNeeded = rows >= tallPanelRows || cluster.nodes.contains { $0.state != .running }
         let showsCluster = cluster.isAsked && cluster.nodes.count > 1 && isNeeded
         guard probe != nil || showsCluster, size.columns >= minColumns else { return 0 }
+        // One row for each node, and four for the borders, the heading and the summary line.
         let height = max(cluster.isAsked ? cluster.nodes.count : 0, probe?.nodes.count ?? 0, 1) + 4
         return rows - height >= minRest ? height : 0
     }
@@ -44,12 +45,12 @@ enum ClusterStrip {
     static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
         let cluster = state.monitor.cluster
         let size = canvas.size
-        let wanted = 4 + answerWidth + cellWidth(state) * (cluster.nodes.count + 1)
-        let hasBoth = size.columns - wanted >= minSideColumns
-        let matrixFits = cluster.isAsked && wanted <= size.columns
-        let probeTakesAllRoom = state.monitor.probe != nil && !hasBoth
+        let preferredMatrixWidth = 4 + answerWidth + cellWidth(state) * (cluster.nodes.count + 1)
+        let hasRoomForBoth = size.columns - preferredMatrixWidth >= minSideColumns
+        let matrixFits = cluster.isAsked && preferredMatrixWidth <= size.columns
+        let probeTakesAllRoom = state.monitor.probe != nil && !hasRoomForBoth
         let hasMatrix = matrixFits && !probeTakesAllRoom
-        let matrixWidth = hasBoth ? wanted : size.columns
+        let matrixWidth = hasRoomForBoth ? preferredMatrixWidth : size.columns
         let split = hasMatrix ? matrixWidth : 0
         if hasMatrix {
             canvas.draw(TitledBox("Connectivity"), in: Rect(column: 0, row: 0, columns: split, rows: size.rows)) {
@@ -57,7 +58,7 @@ enum ClusterStrip {
             }
         }
         guard split < size.columns else { return }
-        let rest = Rect(column: split, row: 0, columns: size.columns - split, rows: size.rows)
+        let sideArea = Rect(column: split, row: 0, columns: size.columns - split, rows: size.rows)
         if let probe = state.monitor.probe {
             let note: String? =
                 if probe.hasEnded {
@@ -67,11 +68,11 @@ enum ClusterStrip {
                 } else {
                     nil
                 }
-            canvas.draw(TitledBox("Probe: confirms through each node", note: note), in: rest) {
+            canvas.draw(TitledBox("Probe: confirms through each node", note: note), in: sideArea) {
                 drawProbe(probe, state, &$0)
             }
         } else {
-            canvas.draw(TitledBox("Evidence"), in: rest) { drawEvidence(cluster, state, &$0) }
+            canvas.draw(TitledBox("Evidence"), in: sideArea) { drawEvidence(cluster, state, &$0) }
         }
     }
 
@@ -81,13 +82,13 @@ enum ClusterStrip {
 
     private static func drawMatrix(_ cluster: Cluster, _ state: any PanelContext, _ canvas: inout Canvas) {
         let names = state.nodeNames
-        let cell = cellWidth(state)
-        let start = cell + answerWidth
-        canvas.put("REACHABLE", .header, column: cell, row: 0)
-        for (place, node) in cluster.nodes.enumerated() {
-            let name = TextWidth.cutMiddle(names.fit(node.name, 0), cell - 1)
-            canvas.put(name, .header, column: start + place * cell, row: 0)
-            canvas.put(name, node.state.role, column: 0, row: place + 1)
+        let columnWidth = cellWidth(state)
+        let firstPeerColumn = columnWidth + answerWidth
+        canvas.put("REACHABLE", .header, column: columnWidth, row: 0)
+        for (index, node) in cluster.nodes.enumerated() {
+            let name = TextWidth.cutMiddle(names.fit(node.name, 0), columnWidth - 1)
+            canvas.put(name, .header, column: firstPeerColumn + index * columnWidth, row: 0)
+            canvas.put(name, node.state.role, column: 0, row: index + 1)
             let contact = cluster.contacts[node.name]
             let (answer, role): (String, ThemeRole) =
                 switch contact?.heartbeat {
@@ -95,12 +96,14 @@ enum ClusterStrip {
                 case let other?: (other.rawValue, .critical)
                 case nil: ("not asked", .dim)
                 }
-            canvas.put(answer, role, column: cell, row: place + 1)
+            canvas.put(answer, role, column: columnWidth, row: index + 1)
             for (column, other) in cluster.nodes.enumerated() {
-                let sees = contact?.reaches[other.name]
-                let word = other.name == node.name ? "·" : sees.map { $0 ? "yes" : "no" } ?? Figures.notProvided
+                let reachesOther = contact?.reaches[other.name]
+                let reachText = reachesOther.map { $0 ? "yes" : "no" } ?? Figures.notProvided
+                let word = other.name == node.name ? "·" : reachText
                 canvas.put(
-                    word, sees.map { $0 ? .good : .critical } ?? .dim, column: start + column * cell, row: place + 1)
+                    word, reachesOther.map { $0 ? .good : .critical } ?? .dim,
+                    column: firstPeerColumn + column * columnWidth, row: index + 1)
             }
         }
         let (text, role) = summary(cluster)
@@ -121,12 +124,12 @@ enum ClusterStrip {
     }
 
     private static func drawEvidence(_ cluster: Cluster, _ state: any PanelContext, _ canvas: inout Canvas) {
-        let troubled = cluster.nodes.filter { !$0.evidence.isEmpty || $0.state != .running }
+        let troubledNodes = cluster.nodes.filter { !$0.evidence.isEmpty || $0.state != .running }
         guard !cluster.isOutOfContact else {
             return FailoverView.put(
                 "No node answers this console. They may all be down, or the network to them.", .critical, &canvas)
         }
-        var texts: [Phrase] = troubled.map {
+        var texts: [Phrase] = troubledNodes.map {
             ("\(state.brief($0))" + ($0.evidence.isEmpty ? "." : ": it \($0.evidence)."), $0.state.role)
         }
         if let note = state.heldListsNote { texts.append((note, .warning)) }
@@ -134,11 +137,11 @@ enum ClusterStrip {
             (true, "Reachable: "), (false, "Reported only by their peers, because their addresses are unknown: "),
         ] {
             let names = cluster.nodes.filter {
-                !troubled.contains($0) && (cluster.contacts[$0.name]?.heartbeat != nil) == isAsked
+                !troubledNodes.contains($0) && (cluster.contacts[$0.name]?.heartbeat != nil) == isAsked
             }.map(\.name)
             if !names.isEmpty { texts.append((words + names.joined(separator: ", ") + ".", isAsked ? .good : .dim)) }
         }
-        if !state.monitor.hasMemberReports, troubled.isEmpty {
+        if !state.monitor.hasMemberReports, troubledNodes.isEmpty {
             texts.append(("No quorum queue reports its members, so a partition takes longer to show.", .dim))
         }
         var row = 0
@@ -158,31 +161,39 @@ enum ClusterStrip {
         }
         let size = canvas.size
         let names = state.nodeNames
-        let label = min(22, probe.nodes.widest { names.fit($0.name, 0) }) + 1
-        let count = max(1, size.columns - label - 10)
+        let labelWidth = min(22, probe.nodes.widest { names.fit($0.name, 0) }) + 1
+        let cellCount = max(1, size.columns - labelWidth - 10)
         // Each cell covers one second, or 2 or 5 seconds if that is needed to keep the latest outage in view.
         let lastOutageStart = probe.nodes.compactMap(\.outages.last?.from).max() ?? probe.end
-        let width = [1_000.0, 2_000, 5_000].first { probe.end - lastOutageStart < $0 * Double(count - 2) } ?? 1_000
-        func time(_ place: Int) -> Double { ((probe.end / width).rounded(.up) - Double(count - place)) * width }
-        for place in stride(from: 0, to: count - 8, by: 20) {
+        let cellMilliseconds =
+            [1_000.0, 2_000, 5_000].first { probe.end - lastOutageStart < $0 * Double(cellCount - 2) } ?? 1_000
+        func cellStart(_ index: Int) -> Double {
+            ((probe.end / cellMilliseconds).rounded(.up) - Double(cellCount - index)) * cellMilliseconds
+        }
+        // Write the clock time above every 20th cell. The time is 8 columns wide.
+        for index in stride(from: 0, to: cellCount - 8, by: 20) {
             canvas.put(
-                state.clock.time(state.monitor.wallClock + time(place) / 1_000), .dim, column: label + place, row: 0)
+                state.clock.time(state.monitor.wallClock + cellStart(index) / 1_000), .dim, column: labelWidth + index,
+                row: 0)
         }
         canvas.put("LONGEST", .header, endingAt: size.columns, row: 0)
         for (row, node) in zip(1..., probe.nodes) {
-            canvas.put(TextWidth.cutMiddle(names.fit(node.name, 0), label - 1), .text, column: 0, row: row)
-            for place in 0..<count where time(place + 1) > probe.start {
-                let gap = node.outages.last { $0.from < time(place + 1) && $0.to ?? .infinity > time(place) }
+            canvas.put(TextWidth.cutMiddle(names.fit(node.name, 0), labelWidth - 1), .text, column: 0, row: row)
+            for index in 0..<cellCount where cellStart(index + 1) > probe.start {
+                // The last outage that overlaps this cell.
+                let gap = node.outages.last {
+                    $0.from < cellStart(index + 1) && ($0.to ?? .infinity) > cellStart(index)
+                }
                 let cell: Phrase =
                     if let gap {
                         (String(FailoverView.gapSign(state.glyphs)), gap.to == nil ? .critical : .warning)
                     } else { ("▅", .confirm) }
-                canvas.put(cell.text, cell.role, column: label + place, row: row)
+                canvas.put(cell.text, cell.role, column: labelWidth + index, row: row)
             }
             let (word, role): (String, ThemeRole) =
                 switch node.shownOutage(until: probe.end) {
-                case (let length, true)?: (FailoverWords.span(length), .warning)
-                case (let length, false)?: (FailoverWords.lasting(length), .critical)
+                case (let length, isOver: true)?: (FailoverWords.span(length), .warning)
+                case (let length, isOver: false)?: (FailoverWords.lasting(length), .critical)
                 case nil: ("none", .good)
                 }
             canvas.put(word, role, endingAt: size.columns, row: row)
@@ -203,7 +214,7 @@ enum ClusterStrip {
 extension ProbeReading.Line {
     /// The current outage, or else the longest one, in milliseconds.
     func shownOutage(until end: Double) -> (length: Double, isOver: Bool)? {
-        if let last = outages.last, last.to == nil { return (end - last.from, false) }
+        if let lastOutage = outages.last, lastOutage.to == nil { return (end - lastOutage.from, false) }
         return outages.compactMap { outage in outage.to.map { $0 - outage.from } }.max().map { ($0, true) }
     }
 }

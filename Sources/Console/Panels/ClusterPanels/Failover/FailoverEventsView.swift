@@ -42,20 +42,21 @@ enum FailoverEventsView {
             canvas.put("None yet. Failures, elections and recoveries are listed here.", .dim, column: 1, row: 0)
             return
         }
-        let isChosen = state.failover.part == .events && !state.isSnapshot
-        if !isChosen, !timeline.isLive, events.count > height {
+        let hasFocus = state.failover.part == .events && !state.isSnapshot
+        if !hasFocus, !timeline.isLive, events.count > height {
             return drawEnds(timeline, 0..<height, state, &canvas)
         }
-        let selected = isChosen ? state.failover.place(in: events) : nil
-        let top = isChosen ? state.failover.top(of: events, height: height) : 0
-        let hidden = events.count - top - height
+        let selectedIndex = hasFocus ? state.failover.place(in: events) : nil
+        let top = hasFocus ? state.failover.top(of: events, height: height) : 0
+        let hiddenCount = events.count - top - height
         for (row, event) in events.dropFirst(top).prefix(height).enumerated() {
-            if row == height - 1, hidden > 0, selected != top + row {
+            if row == height - 1, hiddenCount > 0, selectedIndex != top + row {
+                // This note takes the last row, so it hides one more event.
                 let word = timeline.isLive ? "earlier" : "more"
-                canvas.put("  … and \(hidden + 1) \(word)", .dim, column: 1, row: row)
+                canvas.put("  … and \(hiddenCount + 1) \(word)", .dim, column: 1, row: row)
                 continue
             }
-            draw(event, timeline, state, isSelected: selected == top + row, row: row, &canvas)
+            draw(event, timeline, state, isSelected: selectedIndex == top + row, row: row, &canvas)
         }
     }
 
@@ -64,16 +65,20 @@ enum FailoverEventsView {
         _ timeline: FailoverTimeline, _ rows: Range<Int>, _ state: any PanelContext, _ canvas: inout Canvas
     ) {
         let events = timeline.events
-        let first = (rows.count - 1) / 2
-        let last = rows.count > 2 ? rows.count - 1 - first : rows.count
-        for (event, row) in zip(events.prefix(rows.count > 2 ? first : 0), rows) {
+        // One row in the middle counts the omitted events. With fewer than three rows, only the last events are drawn.
+        let hasMiddleRow = rows.count > 2
+        let leadingCount = hasMiddleRow ? (rows.count - 1) / 2 : 0
+        let trailingCount = hasMiddleRow ? rows.count - 1 - leadingCount : rows.count
+        for (event, row) in zip(events.prefix(leadingCount), rows) {
             draw(event, timeline, state, isSelected: false, row: row, &canvas)
         }
-        for (event, row) in zip(events.suffix(last), rows.suffix(last)) {
+        for (event, row) in zip(events.suffix(trailingCount), rows.suffix(trailingCount)) {
             draw(event, timeline, state, isSelected: false, row: row, &canvas)
         }
-        guard rows.count > 2 else { return }
-        canvas.put("  … \(events.count - first - last) more", .dim, column: 1, row: rows.lowerBound + first)
+        guard hasMiddleRow else { return }
+        canvas.put(
+            "  … \(events.count - leadingCount - trailingCount) more", .dim, column: 1,
+            row: rows.lowerBound + leadingCount)
     }
 
     private static func draw(
@@ -88,20 +93,23 @@ enum FailoverEventsView {
             : FailoverWords.offset(event, precision: timeline.precision)
         if isSelected { canvas.put(">", .key, column: 0, row: row) }
         canvas.put(offset, .dim, endingAt: isNarrow ? 8 : 9, row: row)
-        let start = isNarrow ? 9 : 10
-        let room =
+        let subjectColumn = isNarrow ? 9 : 10
+        let subjectWidth =
             switch width {
             case ..<50: 10
             case ..<100: 15
             default: 24
             }
         let names = state.nodeNames
-        canvas.put(TextWidth.cutMiddle(names.fit(event.subject, room), room), .text, column: start, row: row)
-        let column = start + room + 1
-        let person = width >= 100 ? state.injector(of: event.event).map { " (\($0))" } ?? "" : ""
-        let left = max(1, width - column - 1)
         canvas.put(
-            TextWidth.cutEnd(names.fit(event.text + person, left), left), event.event.level.role, column: column,
+            TextWidth.cutMiddle(names.fit(event.subject, subjectWidth), subjectWidth), .text, column: subjectColumn,
+            row: row)
+        let textColumn = subjectColumn + subjectWidth + 1
+        let injectorNote = width >= 100 ? state.injector(of: event.event).map { " (\($0))" } ?? "" : ""
+        let textWidth = max(1, width - textColumn - 1)
+        canvas.put(
+            TextWidth.cutEnd(names.fit(event.text + injectorNote, textWidth), textWidth), event.event.level.role,
+            column: textColumn,
             row: row)
         if isSelected {
             canvas.restyle(Rect(column: 0, row: row, columns: width, rows: 1), .selection)

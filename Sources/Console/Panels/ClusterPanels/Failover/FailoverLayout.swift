@@ -35,23 +35,23 @@ struct FailoverLayout: Hashable, Sendable {
     private static let summaryHeight = 5
 
     /// - Parameter covered: The rows under `size` that status lines have taken.
-    init(_ size: Size, covered: Int = 0, nodes: Int, queues wanted: Int, hasBars: Bool = true) {
+    init(_ size: Size, covered: Int = 0, nodes: Int, queues queueCount: Int, hasBars: Bool = true) {
         let columns = size.columns
         var rowsLeft = size.rows + covered
         let isBoxed = rowsLeft >= 14
         let isLarge = rowsLeft >= 32 && columns >= 100
-        let safeWanted = columns < 140 ? 2 : 1
+        let safetyNoteHeight = columns < 140 ? 2 : 1
         // Takes up to `wish` of the remaining rows. The calls below are in order of priority.
         func allot(_ wish: Int) -> Int {
-            let taken = max(0, min(wish, rowsLeft))
-            rowsLeft -= taken
-            return taken
+            let grantedRows = max(0, min(wish, rowsLeft))
+            rowsLeft -= grantedRows
+            return grantedRows
         }
         let summaryRows = allot(isLarge ? Self.summaryHeight : 0)
         let headerRows = allot(1)
         var safeRows = allot(isLarge ? 0 : 1)
-        var queueRows = allot(min(3, wanted))
-        safeRows += allot(isLarge ? 0 : safeWanted - 1)
+        var queueRows = allot(min(3, queueCount))
+        safeRows += allot(isLarge ? 0 : safetyNoteHeight - 1)
         // The lower border of the timeline, and both borders of the events.
         _ = allot(isBoxed ? 3 : 0)
         var eventRows = allot(isBoxed ? 1 : 0)
@@ -59,13 +59,14 @@ struct FailoverLayout: Hashable, Sendable {
         let rulerRows = laneRows > 0 ? allot(1) : 0
         eventRows += allot(2 - eventRows)
         let headRows = allot(1)
-        queueRows += allot(min(wanted, 5) - queueRows)
+        queueRows += allot(min(queueCount, 5) - queueRows)
         eventRows += allot(3)
-        queueRows += allot(wanted - queueRows)
+        queueRows += allot(queueCount - queueRows)
         eventRows += allot(isLarge ? 3 : 1)
-        let extra = hasBars && queueRows == wanted && wanted > 0 ? min(Self.maxQueueHeight - 1, rowsLeft / wanted) : 0
-        queueHeight = 1 + extra
-        _ = allot(extra * wanted)
+        let showsAllQueues = queueRows == queueCount && queueCount > 0
+        let extraBarHeight = hasBars && showsAllQueues ? min(Self.maxQueueHeight - 1, rowsLeft / queueCount) : 0
+        queueHeight = 1 + extraBarHeight
+        _ = allot(extraBarHeight * queueCount)
         eventRows += allot(rowsLeft)
 
         var row = 0
@@ -74,8 +75,8 @@ struct FailoverLayout: Hashable, Sendable {
             defer { row += count }
             return row..<row + count
         }
-        func area(_ rows: Range<Int>, from first: Int = 0, to end: Int = columns) -> Rect {
-            Rect(column: first, row: rows.lowerBound, columns: end - first, rows: rows.count)
+        func area(_ rows: Range<Int>, from startColumn: Int = 0, to end: Int = columns) -> Rect {
+            Rect(column: startColumn, row: rows.lowerBound, columns: end - startColumn, rows: rows.count)
         }
         summary = isLarge ? area(next(summaryRows)) : nil
         let top = next(headerRows).lowerBound
@@ -87,12 +88,13 @@ struct FailoverLayout: Hashable, Sendable {
         let margin = isBoxed ? 2 : 1
         safe = area(next(safeRows), from: margin, to: columns - margin)
         timelineBox = isBoxed ? area(top..<next(1).upperBound) : nil
-        let lower = next(max(0, eventRows + (isBoxed ? 2 : 0) - covered))
+        let lowerRows = next(max(0, eventRows + (isBoxed ? 2 : 0) - covered))
         let replicasWidth = 30 + 11 * nodes
-        let split = isLarge && nodes > 0 && columns - replicasWidth >= 96 ? columns - replicasWidth : columns
-        eventsBox = isBoxed && lower.count > 2 ? area(lower, to: split) : nil
-        events = eventsBox?.inset(columns: 1, rows: 1) ?? area(lower)
-        replicas = split < columns ? area(lower, from: split) : nil
+        let showsReplicas = isLarge && nodes > 0 && columns - replicasWidth >= 96
+        let split = showsReplicas ? columns - replicasWidth : columns
+        eventsBox = isBoxed && lowerRows.count > 2 ? area(lowerRows, to: split) : nil
+        events = eventsBox?.inset(columns: 1, rows: 1) ?? area(lowerRows)
+        replicas = split < columns ? area(lowerRows, from: split) : nil
 
         let labelWidth =
             switch columns {

@@ -36,7 +36,8 @@ extension PanelContext {
         let incident = failover.frozen?.incident ?? monitor.clusterLog.incidents.last
         guard let name = incident?.cause.node, panel == .failover else { return nil }
         // If the lost node is up again, suggest the leader of the selected queue instead; the menu offers the others.
-        return monitor.cluster.nodes.contains { $0.name == name && !$0.isServing } ? name : leaderInFocus ?? name
+        let isStillDown = monitor.cluster.nodes.contains { $0.name == name && !$0.isServing }
+        return isStillDown ? name : leaderInFocus ?? name
     }
 
     /// The node that leads the selected queue. It is a good target, because a fault there affects the queue most.
@@ -54,7 +55,9 @@ extension PanelContext {
             return isDown || links.contains { $0.between.contains(name) }
         }
         var name = faultTarget
-        if panel == .failover, name.map({ !isFaulty($0) }) ?? true { name = nodes.map(\.name).first(where: isFaulty) }
+        let isTargetFaulty = name.map(isFaulty) == true
+        // The Failover panel has no selected node, so fall back to the first node that needs a repair.
+        if panel == .failover, !isTargetFaulty { name = nodes.map(\.name).first(where: isFaulty) }
         guard let name, let node = nodes.first(where: { $0.name == name }) else {
             return [.note("restart: all nodes are up and all links work")]
         }
@@ -77,19 +80,22 @@ extension PanelContext {
 
     /// Describes an incident by the queues that it affected, or by its node if no watched queue was affected.
     fileprivate func words(of incident: Incident) -> String {
-        let hit = monitor.clusterLog.events.filter { $0.at >= incident.at && $0.queue != nil }
+        let queueEvents = monitor.clusterLog.events.filter { $0.at >= incident.at && $0.queue != nil }
         func names(_ kind: ClusterTimeline.Event.Kind) -> (text: String, count: Int)? {
             var names: [String] = []
-            for event in hit where event.kind == kind && !names.contains(event.subject) { names.append(event.subject) }
-            guard let first = names.first else { return nil }
-            let text = names.count == 1 ? first : "\(first) and \((names.count - 1).counting("other watched queue"))"
+            for event in queueEvents where event.kind == kind && !names.contains(event.subject) {
+                names.append(event.subject)
+            }
+            guard let firstName = names.first else { return nil }
+            let text =
+                names.count == 1 ? firstName : "\(firstName) and \((names.count - 1).counting("other watched queue"))"
             return (text, names.count)
         }
-        if let lost = names(.leaderLost) {
-            return "\(lost.text) lost \(lost.count == 1 ? "its leader" : "their leaders")"
+        if let leaderlessQueues = names(.leaderLost) {
+            return "\(leaderlessQueues.text) lost \(leaderlessQueues.count == 1 ? "its leader" : "their leaders")"
         }
-        if let gone = names(.unavailable) {
-            return "\(gone.text) \(gone.count == 1 ? "is" : "are") down along with \(incident.cause.node)"
+        if let downQueues = names(.unavailable) {
+            return "\(downQueues.text) \(downQueues.count == 1 ? "is" : "are") down along with \(incident.cause.node)"
         }
         let state = monitor.clusterLog.nodes.first { $0.name == incident.cause.node }?.state
         return "\(incident.cause.subject) \(incident.verb(state))"
@@ -106,25 +112,28 @@ extension PanelContext {
 extension FailoverPanel {
     /// Announces an incident in a status message, unless the Failover panel is open.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
-        let newest = state.monitor.clusterLog.incidents.last
-        guard let announced = announcedIncidentAt else {
-            if !state.monitor.clusterLog.isEmpty { announcedIncidentAt = newest?.at ?? -.infinity }
+        let newestIncident = state.monitor.clusterLog.incidents.last
+        guard let lastAnnouncedAt = announcedIncidentAt else {
+            if !state.monitor.clusterLog.isEmpty { announcedIncidentAt = newestIncident?.at ?? -.infinity }
             return []
         }
         // An earlier time than the announced one means that the recording and its clock have restarted.
-        if (newest?.at ?? -.infinity) < announced { announcedIncidentAt = newest?.at ?? -.infinity }
+        if (newestIncident?.at ?? -.infinity) < lastAnnouncedAt {
+            announcedIncidentAt = newestIncident?.at ?? -.infinity
+        }
         // The consequences of a node's incident arrive in later answers: update the status message while it is on the
         // screen.
-        let isShown = lossStatus != nil && state.status == lossStatus
-        guard let newest, !state.showsPast, newest.at > announced || isShown else { return [] }
-        announcedIncidentAt = newest.at
+        let isStatusShown = lossStatus != nil && state.status == lossStatus
+        guard let newestIncident, !state.showsPast else { return [] }
+        let isNewIncident = newestIncident.at > lastAnnouncedAt
+        guard isNewIncident || isStatusShown else { return [] }
+        announcedIncidentAt = newestIncident.at
         guard state.panel != .failover else {
             lossStatus = nil
-            return isShown ? [.status(nil)] : []
+            return isStatusShown ? [.status(nil)] : []
         }
-        lossStatus = StatusMessage(
-            outcome: .failed,
-            text: "\(state.nodeNames.fit(state.words(of: newest), 60)): press \(state.keyName(opening: .failover))")
+        let summary = state.nodeNames.fit(state.words(of: newestIncident), 60)
+        lossStatus = StatusMessage(outcome: .failed, text: "\(summary): press \(state.keyName(opening: .failover))")
         return lossStatus == state.status ? [] : [.status(lossStatus)]
     }
 
@@ -156,9 +165,12 @@ extension FailoverPanel {
     private mutating func turnTimeline(_ action: Action, _ state: any PanelContext) -> String {
         let keys =
             "\(state.keyName(of: .past)) earlier, \(state.keyName(of: .future)) later, \(state.keyName(of: .pause)) live"
-        guard action != .pause else { return toggleFrozen(state.monitor) ? "Paused. \(keys)" : "Live again" }
-        let moved = step(action == .past ? -1 : 1, state.monitor, width: FailoverView.cellCount(state.panelSize))
-        if moved { return keys }
+        if action == .pause {
+            let isFrozen = toggleFrozen(state.monitor)
+            return isFrozen ? "Paused. \(keys)" : "Live again"
+        }
+        let didMove = step(action == .past ? -1 : 1, state.monitor, width: FailoverView.cellCount(state.panelSize))
+        if didMove { return keys }
         return action == .past ? "No older data" : "Already live"
     }
 
@@ -171,6 +183,7 @@ extension FailoverPanel {
             show(incident, state.monitor)
             return [.note("Showing this failure. \(state.keyName(of: .pause)) returns to live data")]
         }
-        return [.open(event.queue.map { .queue(QueueID(vhost: event.vhost ?? "/", name: $0)) } ?? .node(event.node))]
+        guard let queue = event.queue else { return [.open(.node(event.node))] }
+        return [.open(.queue(QueueID(vhost: event.vhost ?? "/", name: queue)))]
     }
 }

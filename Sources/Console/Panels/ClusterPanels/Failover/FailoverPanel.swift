@@ -110,7 +110,9 @@ package struct FailoverPanel: BackgroundPanel {
 
     /// The incident to draw if the timeline is not frozen: the newest one. Nil if it was dismissed or has expired.
     private func dueIncident(_ recording: ClusterLog) -> Incident? {
-        recording.incidents.last.flatMap { $0.at == dismissedIncidentAt || hasExpired ? nil : $0 }
+        guard let incident = recording.incidents.last else { return nil }
+        let wasDismissed = incident.at == dismissedIncidentAt
+        return wasDismissed || hasExpired ? nil : incident
     }
 
     /// The time until live data returns by itself; nil if the user has chosen what is shown.
@@ -132,18 +134,21 @@ package struct FailoverPanel: BackgroundPanel {
     package func rows(_ monitor: MonitorState) -> [Row] {
         let recording = recording(monitor)
         let incident = frozen?.incident ?? recording.incidents.last
-        let down = Set(recording.queues.filter { recording.wasDown($0, after: incident) }.map(\.id))
+        let downQueueIDs = Set(recording.queues.filter { recording.wasDown($0, after: incident) }.map(\.id))
         let queues =
-            recording.queues.filter { down.contains($0.id) } + recording.queues.filter { !down.contains($0.id) }
-        let recorded = queues.map { Row(id: $0.id, type: $0.type.rawValue, isWatched: monitor.watched.contains($0.id)) }
-        let listed = monitor.queues.value?.items ?? []
-        func type(_ id: QueueID) -> String { listed.first { $0.id == id }?.failoverType ?? "" }
-        let coming = monitor.watched.filter { id in !recorded.contains { $0.id == id } }
+            recording.queues.filter { downQueueIDs.contains($0.id) }
+            + recording.queues.filter { !downQueueIDs.contains($0.id) }
+        let recordedRows = queues.map {
+            Row(id: $0.id, type: $0.type.rawValue, isWatched: monitor.watched.contains($0.id))
+        }
+        let listedQueues = monitor.queues.value?.items ?? []
+        func type(_ id: QueueID) -> String { listedQueues.first { $0.id == id }?.failoverType ?? "" }
+        let newlyWatchedRows = monitor.watched.filter { id in !recordedRows.contains { $0.id == id } }
             .map { Row(id: $0, type: type($0), isWatched: true) }
-        let others = listed.filter { queue in
-            !monitor.watched.contains(queue.id) && !recorded.contains { $0.id == queue.id }
+        let unwatchedRows = listedQueues.filter { queue in
+            !monitor.watched.contains(queue.id) && !recordedRows.contains { $0.id == queue.id }
         }.map { Row(id: $0.id, type: $0.failoverType, isWatched: false) }
-        return recorded + coming + others
+        return recordedRows + newlyWatchedRows + unwatchedRows
     }
 
     // MARK: Updates
@@ -153,25 +158,23 @@ package struct FailoverPanel: BackgroundPanel {
     /// and the user is not busy with a dialog or the events.
     package mutating func update(_ monitor: MonitorState, at now: Duration, isAtRest: Bool) {
         let recording = monitor.clusterLog
-        if let selected = selection, !rows(monitor).contains(where: { $0.id == selected }) { selection = nil }
+        if let selectedID = selection, !rows(monitor).contains(where: { $0.id == selectedID }) { selection = nil }
         frozen?.recording.follow(recording)
         // The clock went back: this is another cluster, or it restarted. The frozen timeline does not belong to it.
         if recording.now < (frozen?.recording.now ?? 0) { frozen = nil }
-        guard let newest = recording.incidents.last else { return }
-        let change = recording.repair(after: newest)?.upperBound ?? newest.at
-        if rest?.change != change {
+        guard let newestIncident = recording.incidents.last else { return }
+        let lastChangeAt = recording.repair(after: newestIncident)?.upperBound ?? newestIncident.at
+        if rest?.change != lastChangeAt {
             hasExpired = false
             // Unfreeze for a new incident, or for a repair so late that the frozen recording may end before it.
-            if frozen?.isAutomatic == true,
-                frozen?.incident?.at != newest.at || change - newest.at > Incident.repairSpan
-            {
-                frozen = nil
-            }
+            let isNewIncident = frozen?.incident?.at != newestIncident.at
+            let isLateRepair = lastChangeAt - newestIncident.at > Incident.repairSpan
+            if frozen?.isAutomatic == true, isNewIncident || isLateRepair { frozen = nil }
         }
         // While a node is unavailable the picture keeps changing, so the hold time does not start.
-        let isLasting = recording.isPolled && recording.nodes.contains(where: \.isAway)
-        let keepsChanging = isLasting && !hasExpired
-        if rest?.change != change || !isAtRest || keepsChanging { rest = (change, now) }
+        let hasUnavailableNode = recording.isPolled && recording.nodes.contains(where: \.isAway)
+        let keepsChanging = hasUnavailableNode && !hasExpired
+        if rest?.change != lastChangeAt || !isAtRest || keepsChanging { rest = (lastChangeAt, now) }
         if timeUntilLive(at: now) == .zero {
             frozen = nil
             hasExpired = true
@@ -199,7 +202,8 @@ package struct FailoverPanel: BackgroundPanel {
 
     /// Freezes the timeline, or returns to the live view; returns whether it is frozen now.
     mutating func toggleFrozen(_ monitor: MonitorState) -> Bool {
-        guard frozen == nil, dueIncident(monitor.clusterLog) == nil else {
+        let isLive = frozen == nil && dueIncident(monitor.clusterLog) == nil
+        guard isLive else {
             dismissedIncidentAt = monitor.clusterLog.incidents.last?.at
             frozen = nil
             return false
@@ -214,17 +218,19 @@ package struct FailoverPanel: BackgroundPanel {
 
     /// Moves the window by half its width, earlier or later; returns whether there is anything to show.
     package mutating func step(_ step: Int, _ monitor: MonitorState, width: Int) -> Bool {
-        let wasMoving = frozen == nil
-        if wasMoving {
+        let wasLive = frozen == nil
+        if wasLive {
             guard step < 0, !monitor.clusterLog.isEmpty else { return false }
             freeze(monitor)
         }
-        guard let held = frozen else { return false }
+        guard let frozenTimeline = frozen else { return false }
         let window = timeline(monitor, width: width).window
-        let shift = held.shift + Double(step) * window.cell * Double(max(1, window.count / 2))
-        let moved = window.moved(by: shift - held.shift)
-        guard moved.start < held.recording.now, moved.end > held.recording.now - FailoverPanel.reach else {
-            if wasMoving { frozen = nil }
+        let shift = frozenTimeline.shift + Double(step) * window.cell * Double(max(1, window.count / 2))
+        let newWindow = window.moved(by: shift - frozenTimeline.shift)
+        let now = frozenTimeline.recording.now
+        let overlapsRecording = newWindow.start < now && newWindow.end > now - FailoverPanel.reach
+        guard overlapsRecording else {
+            if wasLive { frozen = nil }
             return false
         }
         frozen?.shift = shift
@@ -248,14 +254,14 @@ package struct FailoverPanel: BackgroundPanel {
         case .queues:
             let rows = rows(monitor)
             guard !rows.isEmpty else { return }
-            let selected = target(monitor)
-            let here = rows.firstIndex { $0.id == selected } ?? 0
-            let place = min(max(0, here.addingReportingOverflow(step).partialValue), rows.count - 1)
-            selection = rows[place].id
+            let selectedID = target(monitor)
+            let currentIndex = rows.firstIndex { $0.id == selectedID } ?? 0
+            let wantedIndex = currentIndex.addingReportingOverflow(step).partialValue
+            selection = rows[min(max(0, wantedIndex), rows.count - 1)].id
         case .events:
             guard !events.isEmpty else { return }
-            let wanted = place(in: events).addingReportingOverflow(step).partialValue
-            event = events[min(max(0, wanted), events.count - 1)].event
+            let wantedIndex = place(in: events).addingReportingOverflow(step).partialValue
+            event = events[min(max(0, wantedIndex), events.count - 1)].event
             eventsTop = top(of: events, height: height)
         }
     }
@@ -271,8 +277,11 @@ package struct FailoverPanel: BackgroundPanel {
 
     /// The index of the first visible event, scrolled so that the selected event is on the screen.
     package func top(of events: [FailoverTimeline.EventLine], height: Int) -> Int {
-        let place = place(in: events)
-        return min(max(place - max(0, height - 1), min(eventsTop, place)), max(0, events.count - height))
+        let selectedIndex = place(in: events)
+        let lowestTop = selectedIndex - max(0, height - 1)
+        let topWithSelectionVisible = max(lowestTop, min(eventsTop, selectedIndex))
+        let topOfLastPage = max(0, events.count - height)
+        return min(topWithSelectionVisible, topOfLastPage)
     }
 
     package mutating func select(_ id: QueueID) { selection = id }

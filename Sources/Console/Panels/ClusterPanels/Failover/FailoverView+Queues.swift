@@ -14,16 +14,17 @@ extension FailoverView {
         _ rows: [FailoverPanel.Row], hidden: Int, _ timeline: FailoverTimeline, _ layout: FailoverLayout,
         _ state: any PanelContext, row: Int, _ canvas: inout Canvas
     ) {
-        let watched = rows.count(where: \.isWatched)
-        let measures = timeline.queues.contains(where: \.isMeasured)
+        let watchedCount = rows.count(where: \.isWatched)
+        let measuresConfirms = timeline.queues.contains(where: \.isMeasured)
         let isPolled = !state.monitor.recordsTimeline
-        var text = "Confirms of \(watched == rows.count ? "\(watched)" : "\(watched) of \(rows.count)") queues"
-        if watched == 1, rows.count == 1 { text = "Confirms" }
-        if isPolled, !measures {
+        var text =
+            "Confirms of \(watchedCount == rows.count ? "\(watchedCount)" : "\(watchedCount) of \(rows.count)") queues"
+        if watchedCount == 1, rows.count == 1 { text = "Confirms" }
+        if isPolled, !measuresConfirms {
             text = "leaders, polled every \(FailoverWords.span(timeline.precision))"
             if state.monitor.probe == nil { text += "; confirms are not measured here" }
         }
-        if isPolled, !measures, state.monitor.probe?.hasEnded != false, state.refusal(of: .probe) == nil {
+        if isPolled, !measuresConfirms, state.monitor.probe?.hasEnded != false, state.refusal(of: .probe) == nil {
             text = "confirms are not measured; \(state.keyName(of: .probe)) starts a probe"
         }
         let columns = canvas.size.columns
@@ -32,9 +33,9 @@ extension FailoverView {
             canvas.put(line, state.failover.part == .queues ? .focusBorder : .border, column: 0, row: row)
         }
         let start = layout.timelineBox == nil ? 0 : 2
-        let pen = start + canvas.put(" \(TextWidth.cutEnd(text, columns - 6)) ", .header, column: start, row: row)
+        let textEnd = start + canvas.put(" \(TextWidth.cutEnd(text, columns - 6)) ", .header, column: start, row: row)
         let note = hidden > 0 ? " \(hidden) not shown " : ""
-        if pen + TextWidth.of(note) + 2 < columns { canvas.put(note, .dim, endingAt: columns - 2, row: row) }
+        if textEnd + TextWidth.of(note) + 2 < columns { canvas.put(note, .dim, endingAt: columns - 2, row: row) }
     }
 
     static func drawQueues(
@@ -43,15 +44,15 @@ extension FailoverView {
     ) {
         guard !rows.isEmpty else { return }
         let target = state.failover.target(state.monitor)
-        let selected = rows.firstIndex { $0.id == target }
+        let selectedIndex = rows.firstIndex { $0.id == target }
         let top = RowWindow.top(
-            previous: 0, selected: selected ?? 0, visible: max(1, layout.queues.count / layout.queueHeight),
+            previous: 0, selected: selectedIndex ?? 0, visible: max(1, layout.queues.count / layout.queueHeight),
             count: rows.count)
         let height = layout.queueHeight
-        let lines = stride(from: layout.queues.lowerBound + height - 1, to: layout.queues.upperBound, by: height)
-        let shown = Array(rows.dropFirst(top).prefix(layout.queues.count / height))
-        let labels = labels(of: shown, width: layout.label.count)
-        for ((row, label), line) in zip(zip(shown, labels), lines) {
+        let bottomLines = stride(from: layout.queues.lowerBound + height - 1, to: layout.queues.upperBound, by: height)
+        let visibleRows = Array(rows.dropFirst(top).prefix(layout.queues.count / height))
+        let labels = labels(of: visibleRows, width: layout.label.count)
+        for ((row, label), line) in zip(zip(visibleRows, labels), bottomLines) {
             draw(row, label, isSelected: row.id == target, timeline, layout, state, row: line, &canvas)
         }
     }
@@ -63,9 +64,9 @@ extension FailoverView {
         if isSelected, !state.isSnapshot {
             canvas.put(state.failover.part == .queues ? ">" : " ", .key, column: layout.label.lowerBound - 1, row: line)
         }
-        let seen = timeline.queues.first { $0.id == row.id }
-        let look: ThemeRole =
-            if seen?.wasDown == true {
+        let queue = timeline.queues.first { $0.id == row.id }
+        let nameRole: ThemeRole =
+            if queue?.wasDown == true {
                 .critical
             } else if isSelected, !state.isSnapshot {
                 .title
@@ -74,18 +75,18 @@ extension FailoverView {
             } else {
                 .dim
             }
-        let pen = layout.label.lowerBound + canvas.put(label.name, look, column: layout.label.lowerBound, row: line)
+        let pen = layout.label.lowerBound + canvas.put(label.name, nameRole, column: layout.label.lowerBound, row: line)
         canvas.put(label.type, .dim, column: pen + 1, row: line, width: max(0, layout.label.upperBound - pen - 1))
-        guard let seen else {
+        guard let queue else {
             let text = row.isWatched ? "waiting for the first answer …" : "not watched"
             canvas.put(
                 TextWidth.cutEnd(text, layout.cells.count), .dim, column: layout.cells.lowerBound, row: line)
             return
         }
-        drawCells(seen, timeline.window, layout, state, row: line, &canvas)
+        drawCells(queue, timeline.window, layout, state, row: line, &canvas)
         let (word, role) =
             state.monitor.cluster.isOutOfContact
-            ? ("unknown", .warning) : word(seen, timeline, width: layout.words.count)
+            ? ("unknown", .warning) : word(queue, timeline, width: layout.words.count)
         canvas.put(word, state.showsOldFigures ? .stale : role, endingAt: layout.words.upperBound, row: line)
     }
 
@@ -103,7 +104,7 @@ extension FailoverView {
     static func gapSign(_ glyphs: GlyphSet) -> Character { glyphs == .ascii ? "!" : "░" }
 
     private static func drawCells(
-        _ seen: FailoverTimeline.QueueLine, _ window: FailoverWindow, _ layout: FailoverLayout,
+        _ queue: FailoverTimeline.QueueLine, _ window: FailoverWindow, _ layout: FailoverLayout,
         _ state: any PanelContext,
         row line: Int, _ canvas: inout Canvas
     ) {
@@ -115,9 +116,9 @@ extension FailoverView {
                 for row in area.row...line { canvas.put(String(sign), role, column: area.column + place, row: row) }
             }
         }
-        let leaderless = seen.leaderless.indices.filter { seen.leaderless[$0] == true }
-        if seen.isMeasured {
-            let values = seen.confirms.map { $0.map { Double($0) * 1_000 / window.cell } }
+        let leaderlessCells = queue.leaderless.indices.filter { queue.leaderless[$0] == true }
+        if queue.isMeasured {
+            let values = queue.confirms.map { $0.map { Double($0) * 1_000 / window.cell } }
             // Leave 20% headroom above the bars, so that the charts of adjacent queues do not touch.
             let chart = FilledChart(
                 values, state.showsOldFigures ? .stale : .confirm,
@@ -127,44 +128,46 @@ extension FailoverView {
                 canvas.put(Figures.scale(chart.top) + "/s", .dim, endingAt: layout.label.upperBound, row: area.row)
             }
             // An outage that is shorter than a cell is still marked, in the cell that contains its midpoint.
-            let short = seen.outage.gap.flatMap { window.place(of: ($0.from + ($0.to ?? $0.from)) / 2) }.map {
-                $0..<$0 + 1
-            }
-            mark(seen.gap ?? short ?? 0..<0, gapSign(state.glyphs), seen.outage.isOver ? .warning : .critical)
+            let outageMidpoint = queue.outage.gap.map { ($0.from + ($0.to ?? $0.from)) / 2 }
+            let shortOutageCell = outageMidpoint.flatMap { window.place(of: $0) }.map { $0..<$0 + 1 }
+            mark(
+                queue.gap ?? shortOutageCell ?? 0..<0, gapSign(state.glyphs), queue.outage.isOver ? .warning : .critical
+            )
         } else {
-            for place in seen.leaderless.indices where seen.leaderless[place] == false {
+            for place in queue.leaderless.indices where queue.leaderless[place] == false {
                 canvas.put("─", .dim, column: area.column + place, row: line)
             }
-            mark(leaderless, gapSign(state.glyphs), seen.leader == nil ? .critical : .warning)
+            mark(leaderlessCells, gapSign(state.glyphs), queue.leader == nil ? .critical : .warning)
         }
         // Mark the time without a leader too, because the confirms of a queue without publishers show no gap.
-        if seen.wasDown { mark(leaderless, "×", .critical) }
+        if queue.wasDown { mark(leaderlessCells, "×", .critical) }
     }
 
     private static func word(
-        _ seen: FailoverTimeline.QueueLine, _ timeline: FailoverTimeline, width: Int
+        _ queue: FailoverTimeline.QueueLine, _ timeline: FailoverTimeline, width: Int
     ) -> (String, ThemeRole) {
-        let isUnobserved = seen.isPartlyUnobserved && !timeline.isLive && !seen.wasDown && seen.leaderlessTime == nil
-        if seen.isLeaderUnknown || isUnobserved { return ("unknown", .warning) }
-        if seen.wasDown, !seen.isInMinority, seen.leader == nil || !timeline.isLive {
-            guard let time = FailoverWords.downTime(seen, precision: timeline.precision) else {
+        let isUnobserved = queue.isPartlyUnobserved && !timeline.isLive && !queue.wasDown && queue.leaderlessTime == nil
+        if queue.isLeaderUnknown || isUnobserved { return ("unknown", .warning) }
+        if queue.wasDown, !queue.isInMinority, queue.leader == nil || !timeline.isLive {
+            guard let time = FailoverWords.downTime(queue, precision: timeline.precision) else {
                 return ("down", .critical)
             }
-            return (TextWidth.of(time) + 5 <= width ? "down " + time : time, .critical)
+            let fullText = "down " + time
+            return (TextWidth.of(fullText) <= width ? fullText : time, .critical)
         }
-        if seen.isInMinority, seen.outage.isOver { return ("minority", .critical) }
-        guard seen.isMeasured else { return (FailoverWords.leadership(seen), seen.leadershipRole) }
-        if timeline.isLive, seen.outage.isOver {
+        if queue.isInMinority, queue.outage.isOver { return ("minority", .critical) }
+        guard queue.isMeasured else { return (FailoverWords.leadership(queue), queue.leadershipRole) }
+        if timeline.isLive, queue.outage.isOver {
             // Confirms per second, over the time that is shown.
-            let known = seen.confirms.compactMap { $0 }
-            guard !known.isEmpty else { return (Figures.notProvided, .dim) }
-            let seconds = Double(known.count) * timeline.window.cell / 1_000
-            return (Figures.rate(known.reduce(0.0) { $0 + Double($1) } / seconds) + "/s", .text)
+            let confirmCounts = queue.confirms.compactMap { $0 }
+            guard !confirmCounts.isEmpty else { return (Figures.notProvided, .dim) }
+            let seconds = Double(confirmCounts.count) * timeline.window.cell / 1_000
+            return (Figures.rate(confirmCounts.reduce(0.0) { $0 + Double($1) } / seconds) + "/s", .text)
         }
-        let outage = FailoverWords.outage(seen)
-        guard let outcome = takeover(of: seen.id, timeline) else { return (outage, seen.outageRole) }
-        let both = outcome + (seen.outage.gap == nil ? ", " : " ") + outage
-        return (TextWidth.of(both) <= width ? both : outage, seen.outageRole)
+        let outage = FailoverWords.outage(queue)
+        guard let outcome = takeover(of: queue.id, timeline) else { return (outage, queue.outageRole) }
+        let combinedText = outcome + (queue.outage.gap == nil ? ", " : " ") + outage
+        return (TextWidth.of(combinedText) <= width ? combinedText : outage, queue.outageRole)
     }
 
     /// "promoted" or "elected" if another node has taken over the queue; nil otherwise.
@@ -185,10 +188,10 @@ extension FailoverView {
             (.cutOff, "cut off"), (.minority, "minority"), (.unknown, "unknown"),
         ]
         let phases = meanings.filter { phase, _ in timeline.lanes.contains { $0.phases.contains(phase) } }
+        let phaseEntries = phases.map { phase, meaning in (phase.look.sign, phase.look.role, meaning) }
+        let entries = [(gapSign(state.glyphs), ThemeRole.warning, gap)] + phaseEntries
         var pen = 2
-        for (sign, role, meaning) in [(gapSign(state.glyphs), ThemeRole.warning, gap)]
-            + phases.map({ ($0.look.sign, $0.look.role, $1) })
-        {
+        for (sign, role, meaning) in entries {
             guard pen + 4 + TextWidth.of(meaning) <= end else { return }
             pen += canvas.put(" \(sign)", role, column: pen, row: row)
             pen += canvas.put(" \(meaning) ", .dim, column: pen, row: row)

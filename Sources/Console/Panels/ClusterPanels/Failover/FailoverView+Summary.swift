@@ -13,23 +13,25 @@ extension FailoverView {
     static func drawSummary(
         _ timeline: FailoverTimeline, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
     ) {
-        let first = area.columns / 4
-        let second = area.columns * 3 / 5
+        let outageColumn = area.columns / 4
+        let safetyColumn = area.columns * 3 / 5
         func part(_ from: Int, _ to: Int) -> Rect {
             Rect(column: from, row: area.row, columns: to - from, rows: area.rows)
         }
-        canvas.draw(TitledBox(timeline.clients == nil ? "Messages" : counted(state).title), in: part(0, first)) {
+        canvas.draw(
+            TitledBox(timeline.clients == nil ? "Messages" : messageSource(state).title), in: part(0, outageColumn)
+        ) {
             canvas in
             guard timeline.clients == nil else { return put(counts(timeline, state, namesSource: false), &canvas) }
             put("Losses are not counted." + (probeOffer(state).map { " Press \($0)." } ?? ""), .dim, &canvas)
         }
-        canvas.draw(TitledBox("Outage"), in: part(first, second)) { put(outages(timeline), &$0) }
-        canvas.draw(TitledBox("Safety"), in: part(second, area.columns)) { drawSafe(state, &$0) }
+        canvas.draw(TitledBox("Outage"), in: part(outageColumn, safetyColumn)) { put(outages(timeline), &$0) }
+        canvas.draw(TitledBox("Safety"), in: part(safetyColumn, area.columns)) { drawSafe(state, &$0) }
     }
 
     /// The box title and a short name for the source of the counted messages: the demo or the probe. Messages of
     /// applications are never counted.
-    private static func counted(_ state: any PanelContext) -> (title: String, owner: String) {
+    private static func messageSource(_ state: any PanelContext) -> (title: String, owner: String) {
         state.monitor.recordsTimeline ? ("Demo's checked messages", "demo") : ("Probe's messages", "probe")
     }
 
@@ -44,7 +46,7 @@ extension FailoverView {
         return [
             ("confirmed", clients.confirmed.grouped, .text),
             (
-                namesSource ? "\(counted(state).owner) lost" : "lost", clients.lost.grouped,
+                namesSource ? "\(messageSource(state).owner) lost" : "lost", clients.lost.grouped,
                 clients.lost > 0 ? .critical : .good
             ),
             ("duplicated", clients.duplicated.grouped, clients.duplicated > 0 ? .warning : .text),
@@ -53,25 +55,25 @@ extension FailoverView {
 
     /// The watched queues, grouped by how the incident affected them: down, waited, or no gap.
     private static func outages(_ timeline: FailoverTimeline) -> [Figure] {
-        func figure(_ label: String, _ queues: [FailoverTimeline.QueueLine], _ role: ThemeRole, else none: String)
+        func figure(_ label: String, _ queues: [FailoverTimeline.QueueLine], _ role: ThemeRole, else emptyText: String)
             -> Figure
         {
-            queues.isEmpty ? (label, none, .dim) : (label, queues.map(\.id.name).joined(separator: ", "), role)
+            queues.isEmpty ? (label, emptyText, .dim) : (label, queues.map(\.id.name).joined(separator: ", "), role)
         }
         func isDown(_ queue: FailoverTimeline.QueueLine) -> Bool { queue.wasDown || queue.isInMinority }
-        let down = timeline.queues.filter(isDown)
-        let others = timeline.queues.filter { !isDown($0) }
-        let isBack = !down.isEmpty && down.allSatisfy { $0.leader != nil }
-        let waited = others.filter { $0.outage.gap != nil || $0.leaderlessTime != nil }
-        let isMeasured = !others.contains { $0.outage == .notMeasured }
+        let downQueues = timeline.queues.filter(isDown)
+        let otherQueues = timeline.queues.filter { !isDown($0) }
+        let haveRecovered = !downQueues.isEmpty && downQueues.allSatisfy { $0.leader != nil }
+        let delayedQueues = otherQueues.filter { $0.outage.gap != nil || $0.leaderlessTime != nil }
+        let isMeasured = !otherQueues.contains { $0.outage == .notMeasured }
         let noOutage = isMeasured ? "none" : "not measured"
-        let none = timeline.incident == nil ? Figures.notProvided : noOutage
+        let emptyText = timeline.incident == nil ? Figures.notProvided : noOutage
         let isUnknown = timeline.queues.contains { $0.isPartlyUnobserved || $0.isLeaderUnknown }
-        let downLabel = isBack ? "was down" : "down"
+        let downLabel = haveRecovered ? "was down" : "down"
         return [
-            figure(downLabel, down, .critical, else: isUnknown ? "unknown" : "none"),
-            figure("waited", waited, .warning, else: none),
-            figure("no gap", others.filter { $0.outage == .none }, .good, else: none),
+            figure(downLabel, downQueues, .critical, else: isUnknown ? "unknown" : "none"),
+            figure("waited", delayedQueues, .warning, else: emptyText),
+            figure("no gap", otherQueues.filter { $0.outage == .none }, .good, else: emptyText),
         ]
     }
 
@@ -89,21 +91,21 @@ extension FailoverView {
         _ rows: [FailoverPanel.Row], _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
     ) {
         let recording = state.monitor.clusterLog
-        let shown = rows.prefix(max(0, TitledBox.inside(area).rows - 1))
-        let note = shown.count < rows.count ? "\(shown.count) of \(rows.count) queues" : nil
+        let visibleRows = rows.prefix(max(0, TitledBox.inside(area).rows - 1))
+        let note = visibleRows.count < rows.count ? "\(visibleRows.count) of \(rows.count) queues" : nil
         canvas.draw(TitledBox("Replicas", note: note), in: area) { canvas in
-            let width = 11
-            let start = canvas.size.columns - width * recording.nodes.count + 1
+            let cellWidth = 11
+            let firstNodeColumn = canvas.size.columns - cellWidth * recording.nodes.count + 1
             canvas.put("QUEUE", .header, column: 0, row: 0)
-            for (place, node) in recording.nodes.enumerated() {
-                let name = TextWidth.cutMiddle(state.nodeNames.fit(node.name, width - 1), width - 1)
-                canvas.put(name, .header, column: start + place * width, row: 0)
+            for (index, node) in recording.nodes.enumerated() {
+                let name = TextWidth.cutMiddle(state.nodeNames.fit(node.name, cellWidth - 1), cellWidth - 1)
+                canvas.put(name, .header, column: firstNodeColumn + index * cellWidth, row: 0)
             }
-            let names = TextWidth.cutDistinct(shown.map(\.id.name), start - 1)
-            for (line, row) in zip(1..., shown) {
+            let names = TextWidth.cutDistinct(visibleRows.map(\.id.name), firstNodeColumn - 1)
+            for (line, row) in zip(1..., visibleRows) {
                 canvas.put(names[line - 1], .text, column: 0, row: line)
                 let placement = placement(of: row.id, state.monitor)
-                for (place, node) in recording.nodes.enumerated() where placement.members.contains(node.name) {
+                for (index, node) in recording.nodes.enumerated() where placement.members.contains(node.name) {
                     let (word, role): (String, ThemeRole) =
                         if node.state == .unknown || recording.cluster.isOutOfContact {
                             ("? unknown", .warning)
@@ -114,7 +116,9 @@ extension FailoverView {
                         } else {
                             ("○ follower", .text)
                         }
-                    canvas.put(word, state.showsOldFigures ? .stale : role, column: start + place * width, row: line)
+                    canvas.put(
+                        word, state.showsOldFigures ? .stale : role, column: firstNodeColumn + index * cellWidth,
+                        row: line)
                 }
             }
         }

@@ -27,9 +27,9 @@ enum FailoverView {
 
     private static func drawBody(_ state: any PanelContext, _ canvas: inout Canvas) {
         let rows = state.failover.rows(state.monitor)
-        let shown = shownRows(rows, state)
+        let visibleRows = shownRows(rows, state)
         let timeline = state.failoverTimeline(canvas.size)
-        let layout = layout(state, canvas.size, timeline, shown.count)
+        let layout = layout(state, canvas.size, timeline, visibleRows.count)
         if let area = layout.summary { drawSummary(timeline, state, in: area, &canvas) }
         if let area = layout.timelineBox {
             let mode = mode(timeline, state)
@@ -43,10 +43,10 @@ enum FailoverView {
             drawLane(lane, timeline, layout, state, row: row, &canvas)
         }
         if let row = layout.queueHead {
-            let hidden = shown.count - layout.queues.count / layout.queueHeight
-            drawQueueHead(rows, hidden: hidden, timeline, layout, state, row: row, &canvas)
+            let hiddenCount = visibleRows.count - layout.queues.count / layout.queueHeight
+            drawQueueHead(rows, hidden: hiddenCount, timeline, layout, state, row: row, &canvas)
         }
-        drawQueues(shown, timeline, layout, state, &canvas)
+        drawQueues(visibleRows, timeline, layout, state, &canvas)
         FailoverEventsView.draw(timeline, layout, state, &canvas)
         if let area = layout.replicas { drawReplicas(rows, state, in: area, &canvas) }
         if layout.safe.rows > 0 { canvas.draw(in: layout.safe) { drawSafe(state, &$0) } }
@@ -73,9 +73,8 @@ enum FailoverView {
 
     /// The note that says how to return to live data; nil while live data is shown.
     private static func mode(_ timeline: FailoverTimeline, _ state: any PanelContext) -> String? {
-        guard !state.isSnapshot, !state.showsPast, !timeline.isLive || state.failover.frozen != nil else {
-            return nil
-        }
+        guard !state.isSnapshot, !state.showsPast else { return nil }
+        if timeline.isLive, state.failover.frozen == nil { return nil }
         let key = state.keyName(of: .pause)
         guard let time = state.failover.timeUntilLive(at: state.now) else { return "paused; \(key) live" }
         let log = state.monitor.clusterLog
@@ -89,11 +88,12 @@ enum FailoverView {
     /// The rows to show: normally the watched queues, but all queues if the selected queue is unwatched or none is
     /// watched.
     static func shownRows(_ rows: [FailoverPanel.Row], _ state: any PanelContext) -> [FailoverPanel.Row] {
-        let watched = rows.filter(\.isWatched)
-        guard let selected = state.failover.selection, !watched.contains(where: { $0.id == selected }),
-            rows.contains(where: { $0.id == selected })
-        else { return watched.isEmpty ? rows : watched }
-        return rows
+        let watchedRows = rows.filter(\.isWatched)
+        guard !watchedRows.isEmpty else { return rows }
+        guard let selectedID = state.failover.selection else { return watchedRows }
+        let isListed = rows.contains { $0.id == selectedID }
+        let isWatched = watchedRows.contains { $0.id == selectedID }
+        return isListed && !isWatched ? rows : watchedRows
     }
 
     // MARK: Header and safety
@@ -109,7 +109,8 @@ enum FailoverView {
         if timeline.incident != nil, layout.summary == nil {
             pieces += counts(timeline, state).map { ("\($0.label) \($0.value)", $0.role) }
         }
-        // The number of lost messages always stays. The other numbers are removed first, then the headline is cut.
+        // The pieces are the headline and the confirmed, lost and duplicated counts. If they are too wide, remove
+        // "confirmed", then "duplicated", and then shorten the headline. The number of lost messages always stays.
         func excess() -> Int { pieces.reduce(-2) { $0 + TextWidth.of($1.text) + 2 } - width }
         if excess() > 0, pieces.count == 4 { pieces.remove(at: 1) }
         if excess() > 0, pieces.count == 3 { pieces.removeLast() }
@@ -127,9 +128,9 @@ enum FailoverView {
             return (state.nodeNames.fit(problem ?? idleText(state), width), problem == nil ? .title : .critical)
         }
         let restarts = state.failover.recording(state.monitor).restarts(in: incident)
-        if let last = restarts.last {
-            let nodes = restarts.count == 1 ? state.nodeNames.fit(last.node, 0) : restarts.count.counting("node")
-            let outage = FailoverWords.length(least: 0, most: last.at - incident.earliest)
+        if let lastRestart = restarts.last {
+            let nodes = restarts.count == 1 ? state.nodeNames.fit(lastRestart.node, 0) : restarts.count.counting("node")
+            let outage = FailoverWords.length(least: 0, most: lastRestart.at - incident.earliest)
             return (
                 "\(nodes) restarted \(FailoverWords.clock(of: incident, timeline, on: state.clock)), down for \(outage)",
                 .title
@@ -138,37 +139,37 @@ enum FailoverView {
         let node = incident.cause.kind == .leaderLost ? incident.cause.subject : incident.cause.node
         let nodeState = state.monitor.clusterLog.nodes.first { $0.name == node }?.state
         let clock = FailoverWords.clock(of: incident, timeline, on: state.clock)
-        let person = state.injector(of: incident.cause).map { " " + $0 } ?? ""
-        let room = max(8, width - 56)
-        let name = TextWidth.cutMiddle(state.nodeNames.fit(node, room), room)
-        let back = state.failover.recording(state.monitor).events.first {
+        let injectorNote = state.injector(of: incident.cause).map { " " + $0 } ?? ""
+        let nameWidth = max(8, width - 56)
+        let name = TextWidth.cutMiddle(state.nodeNames.fit(node, nameWidth), nameWidth)
+        let recoveryEvent = state.failover.recording(state.monitor).events.first {
             $0.at > incident.at && $0.node == node && [.nodeServing, .healed].contains($0.kind)
         }
         // If polling detected the node's return, the time is only an upper bound, so say "within" instead of "after".
-        let end = back.map {
+        let recoveryNote = recoveryEvent.map {
             ", back \($0.notBefore == nil ? "after" : "within") \(FailoverWords.span($0.at - incident.earliest))"
         }
-        return ("\(name) \(incident.verb(nodeState)) \(clock)\(person)\(end ?? "")", .title)
+        return ("\(name) \(incident.verb(nodeState)) \(clock)\(injectorNote)\(recoveryNote ?? "")", .title)
     }
 
     /// Describes a failure that began before it could be recorded: the first node, link or queue that is still down or
     /// cut. Nil if there is none.
     private static func earlierFailure(_ state: any PanelContext) -> String? {
         let log = state.monitor.clusterLog
-        let nodes = log.nodes.filter { !$0.isServing && $0.state != .unknown }
-        let queues = log.queues.filter { $0.leader == nil && !$0.isLeaderUnknown(at: log.now) }
-        let troubles =
-            nodes.map { ($0.name, $0.state == .crashed ? "down" : $0.state.rawValue, $0.since) }
+        let downNodes = log.nodes.filter { !$0.isServing && $0.state != .unknown }
+        let leaderlessQueues = log.queues.filter { $0.leader == nil && !$0.isLeaderUnknown(at: log.now) }
+        let nodeAndLinkFailures =
+            downNodes.map { ($0.name, $0.state == .crashed ? "down" : $0.state.rawValue, $0.since) }
             + log.linkPeriods.filter { $0.end == nil }.map {
                 ("The link " + ($0.begin.link ?? []).sorted().joined(separator: " – "), "cut", $0.from)
             }
-        guard
-            let (name, word, since) = troubles.first
-                ?? queues.first.map({ ($0.id.name, "down", log.periods(of: $0).last?.from) })
-        else { return nil }
-        let others = (troubles.isEmpty ? queues.count : troubles.count) - 1
+        let firstFailure =
+            nodeAndLinkFailures.first
+            ?? leaderlessQueues.first.map { ($0.id.name, "down", log.periods(of: $0).last?.from) }
+        guard let (name, word, since) = firstFailure else { return nil }
+        let otherCount = (nodeAndLinkFailures.isEmpty ? leaderlessQueues.count : nodeAndLinkFailures.count) - 1
         let time = since.map { state.clock.time(log.wallClock(at: $0)) } ?? "the console started"
-        return "\(name) has been \(word) since before \(time)" + (others > 0 ? ", and \(others) more." : ".")
+        return "\(name) has been \(word) since before \(time)" + (otherCount > 0 ? ", and \(otherCount) more." : ".")
     }
 
     /// The text before anything has happened.
@@ -189,22 +190,22 @@ enum FailoverView {
 
     /// Draws the safety note: whether a majority of the nodes is up, and which queues one more failure would stop.
     static func drawSafe(_ state: any PanelContext, _ canvas: inout Canvas) {
-        let safe = state.monitor.stillSafe
-        let isCluster = safe.total > 1
+        let safety = state.monitor.stillSafe
+        let isCluster = safety.total > 1
         let lacksMajority = isCluster && state.monitor.cluster.lacksMajority
-        let isStopped = lacksMajority || !safe.inMinority.isEmpty
+        let isStopped = lacksMajority || !safety.inMinority.isEmpty
         let role: ThemeRole =
             if isStopped {
                 .critical
-            } else if isCluster, !safe.isSafe {
+            } else if isCluster, !safety.isSafe {
                 .warning
             } else {
                 .text
             }
         let names = state.nodeNames
-        let sentence = names.fit(safe.sentence, canvas.size.columns * canvas.size.rows)
+        let sentence = names.fit(safety.sentence, canvas.size.columns * canvas.size.rows)
         let fits = TextWidth.wrap(sentence, canvas.size.columns).count <= canvas.size.rows
-        put(fits ? sentence : names.fit(safe.shortSentence, 0), role, &canvas)
+        put(fits ? sentence : names.fit(safety.shortSentence, 0), role, &canvas)
     }
 
     // MARK: Time
@@ -227,19 +228,19 @@ enum FailoverView {
             }
         canvas.put(title, .header, endingAt: layout.words.upperBound, row: row)
         // Keep the labels ten cells apart.
-        let apart = 10.0 * window.cell
+        let minStep = 10.0 * window.cell
         let steps = [100.0, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, 200_000, 600_000]
-        let step = steps.first { $0 >= apart } ?? apart
+        let step = steps.first { $0 >= minStep } ?? minStep
         let showsRepair = window.origin > (timeline.incident?.at ?? .infinity)
-        let origin = if timeline.isLive { "now" } else if showsRepair { "repair" } else { "0" }
-        var end = 0
+        let originLabel = if timeline.isLive { "now" } else if showsRepair { "repair" } else { "0" }
+        var firstFreeColumn = 0
         var tick = (((window.start - window.origin) / step).rounded(.up)) * step
         while tick <= window.end - window.origin {
-            let place = Int(((window.origin + tick - window.start) / window.cell).rounded(.down))
-            let text = tick == 0 ? origin : label(tick)
-            let column = min(layout.cells.lowerBound + place, layout.cells.upperBound - TextWidth.of(text))
-            if column >= max(end, layout.cells.lowerBound) {
-                end = column + canvas.put(text, tick == 0 ? .header : .dim, column: column, row: row) + 1
+            let cellIndex = Int(((window.origin + tick - window.start) / window.cell).rounded(.down))
+            let text = tick == 0 ? originLabel : label(tick)
+            let column = min(layout.cells.lowerBound + cellIndex, layout.cells.upperBound - TextWidth.of(text))
+            if column >= max(firstFreeColumn, layout.cells.lowerBound) {
+                firstFreeColumn = column + canvas.put(text, tick == 0 ? .header : .dim, column: column, row: row) + 1
             }
             tick += step
         }
@@ -251,7 +252,9 @@ enum FailoverView {
 
     private static func label(_ milliseconds: Double) -> String {
         let tenths = Int((abs(milliseconds) / 100).rounded())
-        let number = tenths % 10 == 0 && tenths >= 100 ? "\(tenths / 10)" : "\(tenths / 10).\(tenths % 10)"
+        // From ten seconds on, whole seconds are written without a decimal.
+        let omitsDecimal = tenths % 10 == 0 && tenths >= 100
+        let number = omitsDecimal ? "\(tenths / 10)" : "\(tenths / 10).\(tenths % 10)"
         return (milliseconds < 0 ? "-" : "+") + number + "s"
     }
 

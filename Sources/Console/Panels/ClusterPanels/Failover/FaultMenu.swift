@@ -50,45 +50,47 @@ package struct FaultMenu: PanelDialog {
         let name = node.name
         let isDown = [.crashed, .down, .stopped].contains(node.state)
         let isPaused = node.state == .paused
-        let down = isDown ? "it is down" : nil
+        let downReason = isDown ? "it is down" : nil
         let faultyLinks = links.filter { $0.between.contains(name) && $0.isCutOrSlow }
-        let others = nodes.filter { $0.name != name }.map(\.name)
-        let alone = others.isEmpty ? "there is no other node" : nil
+        let otherNodes = nodes.filter { $0.name != name }.map(\.name)
+        let aloneReason = otherNodes.isEmpty ? "there is no other node" : nil
         var choices = [
-            Choice(key: "c", words: "crash: kill the process", fault: .node(name, .crash), reason: down),
+            Choice(key: "c", words: "crash: kill the process", fault: .node(name, .crash), reason: downReason),
             Choice(
                 key: "w", words: "power loss: crash and lose unsynced data", fault: .node(name, .powerLoss),
-                reason: down),
+                reason: downReason),
             Choice(
                 key: "p", words: "pause: freeze the process", fault: .node(name, .pause),
-                reason: down ?? (isPaused ? "it is paused" : nil)),
+                reason: downReason ?? (isPaused ? "it is paused" : nil)),
             Choice(
                 key: "u", words: "resume: unfreeze the process", fault: .node(name, .resume),
                 reason: isPaused ? nil : "it is not paused"),
-            Choice(key: "i", words: "isolate: cut all its links", fault: .node(name, .isolate), reason: down ?? alone),
+            Choice(
+                key: "i", words: "isolate: cut all its links", fault: .node(name, .isolate),
+                reason: downReason ?? aloneReason),
             Choice(
                 key: "h", words: "heal: repair all its links", fault: .node(name, .heal),
                 reason: faultyLinks.isEmpty ? "its links are ok" : nil),
             Choice(key: "r", words: "restart", fault: .node(name, .restart)),
         ]
         // The keys 1 to 4 cut the links to the other nodes, in their order. The keys 5 to 8 slow them.
-        for (place, other) in others.prefix(Self.cutKeys.count).enumerated() {
+        for (index, other) in otherNodes.prefix(Self.cutKeys.count).enumerated() {
             let link = faultyLinks.first { $0.between.contains(other) }
             let isCut = link?.isCut == true
             choices.append(
                 Choice(
-                    key: Self.cutKeys[place], words: "\(isCut ? "heal" : "cut") the link to \(other)",
-                    fault: .link(name, other, isCut ? .heal : .cut), reason: isCut ? nil : down))
+                    key: Self.cutKeys[index], words: "\(isCut ? "heal" : "cut") the link to \(other)",
+                    fault: .link(name, other, isCut ? .heal : .cut), reason: isCut ? nil : downReason))
         }
-        for (place, other) in others.prefix(Self.slowKeys.count).enumerated() {
+        for (index, other) in otherNodes.prefix(Self.slowKeys.count).enumerated() {
             let link = faultyLinks.first { $0.between.contains(other) }
             let isSlow = (link?.slowMilliseconds ?? 0) > 0
             let words =
                 isSlow ? "heal the link to \(other)" : "slow the link to \(other) by \(LinkFault.slowMilliseconds) ms"
             choices.append(
                 Choice(
-                    key: Self.slowKeys[place], words: words,
-                    fault: .link(name, other, isSlow ? .heal : .slow), reason: isSlow ? nil : down))
+                    key: Self.slowKeys[index], words: words,
+                    fault: .link(name, other, isSlow ? .heal : .slow), reason: isSlow ? nil : downReason))
         }
         return choices
     }
@@ -112,13 +114,14 @@ package struct FaultMenu: PanelDialog {
     /// Keys are accepted as soon as the menu opens, because the chosen fault must still be confirmed.
     package func handle(_ key: Key, _ state: any PanelContext) -> [PanelEffect] {
         if key.closesMenu { return [.dialog(nil)] }
-        if let choice = key == .enter ? choices[cursor] : choices.first(where: { $0.key == key }) {
+        let pressedChoice = key == .enter ? choices[cursor] : choices.first { $0.key == key }
+        if let choice = pressedChoice {
             guard let reason = choice.reason else { return [.dialog(nil), .confirm(.inject(choice.fault))] }
             return [.note("\(choice.fault.description): not now, \(reason)")]
         }
-        var next = self
-        next.cursor = key.move(cursor, inMenuOf: choices.count) ?? cursor
-        if key == .left || key == .right || key == .tab { next.turn(key == .left ? -1 : 1) }
-        return [.dialog(next)]
+        var menu = self
+        menu.cursor = key.move(cursor, inMenuOf: choices.count) ?? cursor
+        if key == .left || key == .right || key == .tab { menu.turn(key == .left ? -1 : 1) }
+        return [.dialog(menu)]
     }
 }

@@ -26,7 +26,7 @@ package struct NodeContext: Hashable, Sendable {
     private var faults: [FaultState.Link]?
     package private(set) var injectsFaults = false
     /// The nodes that have a link that is not known to work.
-    private var unconfirmed: Set<String> = []
+    private var nodesWithUnconfirmedLinks: Set<String> = []
     /// Whether all queues were counted: no filter and no missing permission hides any.
     package private(set) var isWhole = true
 
@@ -47,7 +47,8 @@ package struct NodeContext: Hashable, Sendable {
         } else if cluster.isAsked {
             faults = cluster.cutLinks
         }
-        unconfirmed = Set(cluster.unconfirmedLinks.joined()).union(cluster.nodes.filter { !$0.isServing }.map(\.name))
+        nodesWithUnconfirmedLinks = Set(cluster.unconfirmedLinks.joined()).union(
+            cluster.nodes.filter { !$0.isServing }.map(\.name))
     }
 
     /// The state of a node; nil if it is unknown.
@@ -67,15 +68,15 @@ package struct NodeContext: Hashable, Sendable {
     package func roles(of node: String) -> Roles? {
         guard let queues else { return nil }
         var roles = Roles()
-        for place in queues.indices {
-            if queues[place].leader ?? queues[place].node == node {
+        for index in queues.indices {
+            if queues[index].leader ?? queues[index].node == node {
                 roles.leaders += 1
-            } else if queues[place].members?.contains(node) == true {
+            } else if queues[index].members?.contains(node) == true {
                 roles.followers += 1
             }
-            guard queues[place].mirrors?.contains(node) == true else { continue }
+            guard queues[index].mirrors?.contains(node) == true else { continue }
             roles.mirrors += 1
-            if queues[place].synchronisedMirrors?.contains(node) == true { roles.inSync += 1 }
+            if queues[index].synchronisedMirrors?.contains(node) == true { roles.inSync += 1 }
         }
         return roles
     }
@@ -98,7 +99,7 @@ package struct NodeContext: Hashable, Sendable {
     func linkWords(of node: NodeInfo) -> String? {
         guard let links = faultyLinks(of: node.name) else { return nil }
         guard links.isEmpty else { return links.joined(separator: ", ") }
-        guard injectsFaults else { return unconfirmed.contains(node.name) ? nil : "ok" }
+        guard injectsFaults else { return nodesWithUnconfirmedLinks.contains(node.name) ? nil : "ok" }
         return node.running == false ? "down" : "ok"
     }
 }

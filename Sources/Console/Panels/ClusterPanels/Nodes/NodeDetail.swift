@@ -78,15 +78,15 @@ extension ObjectDetail {
                 sample.error?.reason ?? (sample.value == nil ? "reading …" : "the broker does not report it"), .dim)
         }
         var parts: [String: Int] = [:]
-        var unattributed = breakdown.categories["binary"] ?? 0
+        var unattributedBytes = breakdown.categories["binary"] ?? 0
         for (category, bytes) in breakdown.binaries.sorted(by: { ($0.value, $0.key) > ($1.value, $1.key) }) {
             guard let holder = Self.bodyHolders[category] else { continue }
             // Several processes may refer to the same body, so never attribute more bytes than remain of the total.
-            let own = min(bytes, unattributed)
-            parts[holder, default: 0] += own
-            unattributed -= own
+            let attributedBytes = min(bytes, unattributedBytes)
+            parts[holder, default: 0] += attributedBytes
+            unattributedBytes -= attributedBytes
         }
-        parts["other bodies"] = unattributed
+        parts["other bodies"] = unattributedBytes
         for (category, bytes) in breakdown.categories where category != "binary" {
             parts[Self.memoryCategories[category] ?? "other", default: 0] += bytes
         }

@@ -24,19 +24,19 @@ enum NodeLinksView {
 
     private static func draw(_ faults: FaultState, width: Int, _ state: any PanelContext, _ canvas: inout Canvas) {
         let names = faults.nodes.map(\.name)
-        let short = state.nodeNames
-        let dead = faults.nodes.filter { [.crashed, .stopped, .paused].contains($0.state) }.map(\.name)
+        let shortNames = state.nodeNames
+        let deadNodes = faults.nodes.filter { [.crashed, .stopped, .paused].contains($0.state) }.map(\.name)
         for (line, name) in zip(1..., names) {
-            let title = TextWidth.cutMiddle(short.fit(name, width - 1), width - 1)
+            let title = TextWidth.cutMiddle(shortNames.fit(name, width - 1), width - 1)
             canvas.put(title, .dim, column: line * width, row: 0)
             canvas.put(title, .text, column: 0, row: line)
-            for (place, other) in zip(1..., names) {
+            for (columnNumber, other) in zip(1..., names) {
                 let link = faults.links.first { Set($0.between) == [name, other] }
                 let (text, role) = cell(
-                    link, isSelf: name == other, hasDeadEnd: dead.contains(name) || dead.contains(other))
+                    link, isSelf: name == other, hasDeadEnd: deadNodes.contains(name) || deadNodes.contains(other))
                 canvas.put(
                     TextWidth.cutEnd(text, width - 1), state.showsOldFigures ? .stale : role,
-                    column: place * width, row: line)
+                    column: columnNumber * width, row: line)
             }
         }
     }

@@ -105,8 +105,8 @@ package enum NodeRows {
 
     package static func rows(_ nodes: [NodeInfo], _ monitor: MonitorState) -> [Row<ListedNode>] {
         let context = NodeContext(monitor)
-        return nodes.map { listed in
-            var node = listed
+        return nodes.map { listedNode in
+            var node = listedNode
             // Other products run the endpoint's version on every listed node: Warren's nodes share a process, and
             // LavinMQ lists only the node that answers.
             if monitor.capabilities?.product != .rabbitMQ { node.version = monitor.capabilities?.version }
@@ -223,10 +223,10 @@ extension NodeInfo {
 extension MonitorState {
     /// The list of nodes. Nodes that are known only from other responses are added with just their names.
     package var listedNodes: Sample<[NodeInfo]> {
-        let others = cluster.nodes.filter { node in nodes.value?.contains { $0.name == node.name } != true }
-        guard cluster.isAsked, !others.isEmpty else { return nodes }
-        let all = (nodes.value ?? []) + others.map { NodeInfo(name: $0.name) }
+        let unlistedNodes = cluster.nodes.filter { node in nodes.value?.contains { $0.name == node.name } != true }
+        guard cluster.isAsked, !unlistedNodes.isEmpty else { return nodes }
+        let allNodes = (nodes.value ?? []) + unlistedNodes.map { NodeInfo(name: $0.name) }
         return Sample(
-            value: all.sorted { $0.name < $1.name }, sampledAt: nodes.sampledAt ?? time, isStale: nodes.isStale)
+            value: allNodes.sorted { $0.name < $1.name }, sampledAt: nodes.sampledAt ?? time, isStale: nodes.isStale)
     }
 }

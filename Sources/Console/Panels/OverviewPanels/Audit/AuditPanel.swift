@@ -32,7 +32,8 @@ package struct AuditPanel: ListPanel {
         detail.needsWholeWidth = true
         func add(_ text: String, _ role: ThemeRole = .text, opens: ObjectRef? = nil) {
             let lines = TextWidth.wrap(text, max(10, state.panelSize.columns - 6), limit: 20)
-            detail.lines += lines.enumerated().map { .row($1, role, $0 == 0 ? opens.map { .init(opens: $0) } : nil) }
+            let link = opens.map { ObjectDetail.Link(opens: $0) }
+            detail.lines += lines.enumerated().map { index, line in .row(line, role, index == 0 ? link : nil) }
         }
         guard let finding = item.finding else {
             add(item.words, opens: item.grade == nil ? nil : .queue(ref.id))
@@ -40,7 +41,7 @@ package struct AuditPanel: ListPanel {
         }
         let grade = item.grade.map { " The queue's grade is \($0.rawValue)." } ?? ""
         add("\(finding.severity.rawValue.capitalizedFirst): \(finding.loss)\(grade)", finding.severity.role)
-        for (place, step) in finding.path.steps.enumerated() {
+        for (depth, step) in finding.path.steps.enumerated() {
             let id = ObjectID(vhost: ref.id.vhost, name: step.name)
             let opens: ObjectRef? =
                 switch step.kind {
@@ -49,9 +50,9 @@ package struct AuditPanel: ListPanel {
                 default: nil
                 }
             let arrow =
-                place == 0
+                depth == 0
                 ? ""
-                : String(repeating: " ", count: min(place - 1, 6) * 2 + 1)
+                : String(repeating: " ", count: min(depth - 1, 6) * 2 + 1)
                     + "└─\(step.via.isEmpty ? "" : "(\(step.via))")→ "
             let text = arrow + (step.isWeak ? "\(Path.mark) " : "") + step.title
             detail.lines.append(.row(text, step.isWeak ? finding.severity.role : .dim, opens.map { .init(opens: $0) }))

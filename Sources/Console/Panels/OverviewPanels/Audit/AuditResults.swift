@@ -50,7 +50,9 @@ struct AuditResults: Sendable {
     /// asked.
     static let risks = PolledList<Int?>("audit risks", minInterval: .seconds(30)) {
         endpoint, vhost throws(EndpointError) in
-        guard try await endpoint.overview().objectTotals.queues ?? .max <= maxQueuesUnasked else { return nil }
+        guard let queueCount = try await endpoint.overview().objectTotals.queues, queueCount <= maxQueuesUnasked else {
+            return nil
+        }
         return AuditReport(try await BrokerSnapshot.read(endpoint, vhost: vhost)).criticalCount
     }
 
@@ -63,17 +65,17 @@ struct AuditResults: Sendable {
 
     init(_ report: AuditReport) {
         self.report = report
-        var counts: [Rule: Int] = [:]
+        var rowsPerRule: [Rule: Int] = [:]
         var items: [Item] = []
-        for finding in report.findings where counts[finding.rule, default: 0] < Self.maxOfAKind {
-            counts[finding.rule, default: 0] += 1
+        for finding in report.findings where rowsPerRule[finding.rule, default: 0] < Self.maxOfAKind {
+            rowsPerRule[finding.rule, default: 0] += 1
             let grade = finding.subject.kind == .queue ? report.grades[finding.subject.id] : nil
             items.append(Item(content: .finding(finding), grade: grade))
         }
-        let safe = report.grades.filter { $0.value == .a }.keys.sorted()
+        let safeQueues = report.grades.filter { $0.value == .a }.keys.sorted()
         items += report.remarks.enumerated().map { Item(content: .remark($1, number: $0 + 1)) }
-        items += safe.prefix(Self.maxOfAKind).map { Item(content: .safe($0), grade: .a) }
-        let total = report.findings.count + report.remarks.count + safe.count
+        items += safeQueues.prefix(Self.maxOfAKind).map { Item(content: .safe($0), grade: .a) }
+        let total = report.findings.count + report.remarks.count + safeQueues.count
         page = Page(items: items, page: 1, pageSize: items.count, filteredCount: total, totalCount: total)
         grade = report.grade.map { "grade \($0.rawValue)" } ?? "no grade"
         headline = "\(grade)\(report.grade == nil ? ", see remarks" : ""): \(report.counts)"
@@ -99,11 +101,12 @@ extension MonitorState {
     /// The critical findings of the newest audit, whether the overview or the Audit panel has made it; nil if there is
     /// none.
     var criticalRisks: (count: Int, sampledAt: Duration)? {
-        let own = self[AuditResults.risks]
-        let panel = self[AuditResults.list]
-        let audits = [
-            both(own.value ?? nil, own.sampledAt), both(panel.value?.report.criticalCount, panel.sampledAt),
+        let overviewAudit = self[AuditResults.risks]
+        let panelAudit = self[AuditResults.list]
+        let audits: [(count: Int, sampledAt: Duration)?] = [
+            both(overviewAudit.value ?? nil, overviewAudit.sampledAt),
+            both(panelAudit.value?.report.criticalCount, panelAudit.sampledAt),
         ]
-        return audits.compactMap { $0 }.max { $0.1 < $1.1 }
+        return audits.compactMap { $0 }.max { $0.sampledAt < $1.sampledAt }
     }
 }

@@ -43,13 +43,14 @@ package struct DiagnosisPanel: ListPanel {
         guard action.needsSelection || remedies.contains(action) else { return nil }
         guard state.list.target != nil else { return noTarget }
         guard remedies.contains(action) else { return nil }
-        let helps = state.selectedProblem?.remedies.contains { $0.action?.action == action } == true
-        let lacksClient = helps && action == .closeConnection && state.clientsAtFault.isEmpty
-        return helps && !lacksClient ? nil : "that action does not fix this problem"
+        let isRemedy = state.selectedProblem?.remedies.contains { $0.action?.action == action } == true
+        let lacksClient = isRemedy && action == .closeConnection && state.clientsAtFault.isEmpty
+        return isRemedy && !lacksClient ? nil : "that action does not fix this problem"
     }
 
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
-        action == .open && state.list.opened == nil ? state.list.selection.map { [.open($0)] } : nil
+        guard action == .open, state.list.opened == nil, let selection = state.list.selection else { return nil }
+        return [.open(selection)]
     }
 
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
@@ -86,10 +87,11 @@ private struct ListedProblem: Sendable, Encodable {
         func rows(_ lines: [Verdict.Line], isMuted: Bool = false) -> [ListedProblem] {
             lines.flatMap { line in
                 line.problems.map { problem in
-                    let severity = problem.key == line.problem.key ? line.severity : problem.severity
+                    let isRootCause = problem.key == line.problem.key
+                    let severity = isRootCause ? line.severity : problem.severity
                     return ListedProblem(
                         ref: problem.ref, level: isMuted ? "muted" : severity.rawValue, kind: problem.kind.rawValue,
-                        name: (problem.key == line.problem.key ? "" : "└ ") + problem.title,
+                        name: (isRootCause ? "" : "└ ") + problem.title,
                         vhost: problem.subject.vhost,
                         age: problem.age(at: state.viewedAt) ?? "", words: problem.summary,
                         role: isMuted ? .dim : severity.role, severity: isMuted ? nil : severity)

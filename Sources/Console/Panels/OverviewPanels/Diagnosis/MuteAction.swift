@@ -23,21 +23,23 @@ extension Action {
         run: { state in state.act(on: state.selectedProblem) { toggleMute(of: $0, state) } })
 
     private static func toggleMute(of line: Verdict.Line, _ state: any PanelContext) -> [PanelEffect] {
-        let what = "\"\(line.problem.kind.rawValue.replacing("-", with: " "))\" on \(line.problem.title)"
-        guard state.muting.end(of: line.problem) == nil else {
+        let problemName = "\"\(line.problem.kind.rawValue.replacing("-", with: " "))\" on \(line.problem.title)"
+        let isMuted = state.muting.end(of: line.problem) != nil
+        if isMuted {
             return [
-                .mute { for problem in line.problems { $0.unmute(problem.key) } }, .note("\(what) is no longer muted"),
+                .mute { for problem in line.problems { $0.unmute(problem.key) } },
+                .note("\(problemName) is no longer muted"),
             ]
         }
         let menu = ChoiceMenu(
-            title: "Mute \(what)", verb: "mute", key: "i", choices: muteTimes.map { (" ", $0.text) }, cursor: 0
-        ) { place, state in
-            let time = muteTimes[place]
+            title: "Mute \(problemName)", verb: "mute", key: "i", choices: muteTimes.map { (" ", $0.text) }, cursor: 0
+        ) { index, state in
+            let time = muteTimes[index]
             let now = state.wallTime
             let end = time.seconds.map { now + $0 }
             return [
                 .mute { for problem in line.problemsOfSubject { $0.mute(problem, until: end, now: now) } },
-                .note("\(what) is muted \(time.text), unless it gets worse"),
+                .note("\(problemName) is muted \(time.text), unless it gets worse"),
             ]
         }
         return [.dialog(menu)]

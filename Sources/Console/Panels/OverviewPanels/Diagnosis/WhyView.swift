@@ -55,27 +55,31 @@ struct WhyView {
         }
         detail.head("WHAT YOU CAN DO")
         for remedy in line.remedies { add(remedy.text, key: remedy.action?.action) }
-        let end = state.muting.end(of: problem).map {
+        let muteDuration = state.muting.end(of: problem).map {
             $0.isFinite
                 ? "until \(state.clock.dayAndTime($0))" : "permanently"
         }
         add(
-            end.map { "Unmute this problem; it is muted \($0)." } ?? "Mute this problem, unless it gets worse.",
+            muteDuration.map { "Unmute this problem; it is muted \($0)." }
+                ?? "Mute this problem, unless it gets worse.",
             key: .mute)
     }
 
     private mutating func add(_ text: String, _ role: ThemeRole = .text, opens: ObjectRef? = nil) {
         let lines = TextWidth.wrap(text, max(10, state.panelSize.columns - 6), limit: 20)
-        detail.lines += lines.enumerated().map { .row($1, role, $0 == 0 ? opens.map { .init(opens: $0) } : nil) }
+        let link = opens.map { ObjectDetail.Link(opens: $0) }
+        detail.lines += lines.enumerated().map { index, line in .row(line, role, index == 0 ? link : nil) }
     }
 
     /// Adds a remedy. Its key is shown in front of it if the action is available.
     private mutating func add(_ text: String, key action: Action?) {
-        let key =
-            action.flatMap { state.isSnapshot || state.refusal(of: $0) != nil ? nil : state.keyName(of: $0) } ?? "·"
+        var key = "·"
+        if let action, !state.isSnapshot, state.refusal(of: action) == nil { key = state.keyName(of: action) }
         let indent = max(2, TextWidth.of(key)) + 1
         let lines = TextWidth.wrap(text, max(10, state.panelSize.columns - 6 - indent), limit: 20)
-        detail.lines += lines.enumerated().map { .row(TextWidth.padRight($0 == 0 ? key : "", indent) + $1, .text, nil) }
+        detail.lines += lines.enumerated().map { index, line in
+            .row(TextWidth.padRight(index == 0 ? key : "", indent) + line, .text, nil)
+        }
     }
 
     /// The text takes priority, so a short screen has no chart.
@@ -95,11 +99,12 @@ struct WhyView {
             box.noteRole = .key
         }
         box.drawBorder(in: area, &canvas)
-        let selected = state.isSnapshot ? nil : state.list.detail.line
+        let selectedLine = state.isSnapshot ? nil : state.list.detail.line
         ObjectDetailView.draw(
-            detail, [top..<detail.lines.count], selected: selected, state, in: TitledBox.inside(area), &canvas)
+            detail, [top..<detail.lines.count], selected: selectedLine, state, in: TitledBox.inside(area), &canvas)
         guard let chart, chartHeight > 0 else { return }
         let line = Plot.Line(chart.figure.rawValue, chart.values.last ?? nil, chart.figure.role) { count in
+            // Stretch or thin out the values to the number of points that the plot requests.
             (0..<count).map { chart.values.isEmpty ? nil : chart.values[$0 * chart.values.count / count] }
         }
         // The axis assumes a span of one minute, so scale each age to the span that this chart really covers.
@@ -108,8 +113,8 @@ struct WhyView {
                 state.monitor.wallClock + chart.end - (chart.end - chart.start) * ($0 / ChartSpan.minute.length))
         }
         let plot = Plot([line], chart.figure.unit)
-        let below = Rect(column: 0, row: area.rows, columns: area.columns, rows: plot.isConstant ? 3 : chartHeight)
-        canvas.draw(TitledBox("History"), in: below) { plot.draw(in: Rect($0.size), axis: axis, &$0) }
+        let chartArea = Rect(column: 0, row: area.rows, columns: area.columns, rows: plot.isConstant ? 3 : chartHeight)
+        canvas.draw(TitledBox("History"), in: chartArea) { plot.draw(in: Rect($0.size), axis: axis, &$0) }
     }
 }
 

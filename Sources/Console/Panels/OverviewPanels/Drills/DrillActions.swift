@@ -68,17 +68,20 @@ extension Mutation {
             },
             onlyReads: !isHere, usesAMQP: isHere, job: .drill,
             didEnd: { state, result in
-                let end = DrillsPanel.change {
+                let clearRunning = DrillsPanel.change {
                     $0.reports.running = nil
                     $0.reports.isStopping = false
                 }
-                guard case .success = result else { return [end] }
-                guard !state.drills.isStopping else { return [end, .note("\(title): stopped")] }
+                guard case .success = result else { return [clearRunning] }
+                guard !state.drills.isStopping else { return [clearRunning, .note("\(title): stopped")] }
                 let verdict =
                     state.drills.entries.filter { drills.contains($0.drill) }.compactMap(\.report?.verdict).max()
                     ?? .unfinished
                 let text = "\(drills.count == 1 ? "drill" : "worst result of") \(title): \(verdict.rawValue)"
-                return [end, .status(StatusMessage(outcome: verdict >= .unfinished ? .failed : .accepted, text: text))]
+                return [
+                    clearRunning,
+                    .status(StatusMessage(outcome: verdict >= .unfinished ? .failed : .accepted, text: text)),
+                ]
             })
     }
 }

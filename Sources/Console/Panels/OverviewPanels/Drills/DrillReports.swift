@@ -26,12 +26,12 @@ extension PanelContext {
 extension PanelEffect {
     /// Stores the partial or final report of the running drill.
     static func drilled(_ report: DrillReport) -> PanelEffect {
-        DrillsPanel.update { own, _ in
-            guard let isHere = own.reports.running?.isHere,
-                let place = own.reports.entries.firstIndex(where: { $0.drill == report.drill })
+        DrillsPanel.update { panel, _ in
+            guard let isHere = panel.reports.running?.isHere,
+                let index = panel.reports.entries.firstIndex(where: { $0.drill == report.drill })
             else { return [] }
-            own.reports.running = (report.drill, isHere)
-            own.reports.entries[place] = DrillReports.Entry(drill: report.drill, report: report, isHere: isHere)
+            panel.reports.running = (report.drill, isHere)
+            panel.reports.entries[index] = DrillReports.Entry(drill: report.drill, report: report, isHere: isHere)
             return [.reload(.drills)]
         }
     }

@@ -31,11 +31,11 @@ package struct DrillsPanel: ListPanel, BackgroundPanel {
     package static func activity(_ state: any PanelContext) -> Activity? {
         guard let (drill, isHere) = state.drills.running else { return nil }
         let name = "drill \(drill.rawValue)"
-        let stops = "\(state.keyName(of: .stopMove)) stops it"
-        let line = "\(name) runs on \(isHere ? "this broker" : "a throw-away cluster")  \(stops)"
+        let stopHint = "\(state.keyName(of: .stopMove)) stops it"
+        let line = "\(name) runs on \(isHere ? "this broker" : "a throw-away cluster")  \(stopHint)"
         return Activity(
             line: state.drills.isStopping ? "\(name): cleaning up" : line,
-            onSwitch: .refuses(reason: "a drill is running; \(stops)"),
+            onSwitch: .refuses(reason: "a drill is running; \(stopHint)"),
             stop: [change { $0.reports.isStopping = true }, .stop(.drill)])
     }
 

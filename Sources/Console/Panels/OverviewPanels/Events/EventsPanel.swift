@@ -51,10 +51,10 @@ package struct EventsPanel: ListPanel, BackgroundPanel {
     }
 
     private static func event(_ ref: ObjectRef?, _ state: any PanelContext) -> LoggedEvent? {
-        let own = state[Self.self].history
-        return ref.flatMap { Int($0.id.name) }.flatMap {
-            own.events.indices.contains($0 - own.dropped) ? own.events[$0 - own.dropped] : nil
-        }
+        guard let ref, let number = Int(ref.id.name) else { return nil }
+        let history = state[Self.self].history
+        let index = number - history.dropped
+        return history.events.indices.contains(index) ? history.events[index] : nil
     }
 
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
@@ -77,9 +77,10 @@ package struct EventsPanel: ListPanel, BackgroundPanel {
     }
 
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
-        let count = history.dropped + history.events.count
+        let countBefore = history.dropped + history.events.count
         if !state.isReplay { history.observe(state.liveMonitor) }
-        return state.panel == .events && history.dropped + history.events.count > count ? [.reload(.events)] : []
+        let hasNewEvents = history.dropped + history.events.count > countBefore
+        return state.panel == .events && hasNewEvents ? [.reload(.events)] : []
     }
 }
 

@@ -46,9 +46,11 @@ extension ChannelInfo {
 extension MonitorState {
     /// The value of a list that only some panels poll; nil if it is much older than the broker's totals.
     func recent<Value>(_ sample: Sample<Value>) -> Value? {
-        guard let (listed, counted) = both(sample.sampledAt, overview.sampledAt) else { return sample.value }
+        guard let (listSampledAt, totalsSampledAt) = both(sample.sampledAt, overview.sampledAt) else {
+            return sample.value
+        }
         let maxAge = max(sample.interval, .seconds(5)) * 2
-        return counted - listed <= maxAge ? sample.value : nil
+        return totalsSampledAt - listSampledAt <= maxAge ? sample.value : nil
     }
 
     /// The alarm that blocks all publishers, if any. Their channels look healthy while it lasts.

@@ -66,19 +66,21 @@ struct Dashboard: Sendable {
             let traffic = Self.mean(row.points) { $0.hasOnlyCounts ? nil : max($0.publish ?? 0, $0.deliver ?? 0) }
             return [row.urgency, Self.magnitude(traffic), Self.magnitude(row.queue.messagesReady.map(Double.init))]
         }
-        let holding = rows.filter {
-            ($0.queue.messagesUnacknowledged ?? 0) > 0 || ($0.unackedLimit ?? .messages(0)) != .messages(0)
+        let consumedQueues = rows.filter {
+            let holdsDeliveries = ($0.queue.messagesUnacknowledged ?? 0) > 0
+            let mayHoldDeliveries = $0.unackedLimit != nil && $0.unackedLimit != .messages(0)
+            return holdsDeliveries || mayHoldDeliveries
         }
-        unacked = Self.ordered(holding, name: \.id) { row in
-            let held = Self.mean(row.points) { $0.unacknowledged } ?? 0
-            let quarters = row.prefetch.map { Int(min(max(0, held) / Double($0), 1) * 4) } ?? 0
+        unacked = Self.ordered(consumedQueues, name: \.id) { row in
+            let meanUnacked = Self.mean(row.points) { $0.unacknowledged } ?? 0
+            let quartersOfPrefetch = row.prefetch.map { Int(min(max(0, meanUnacked) / Double($0), 1) * 4) } ?? 0
             let holdsAny = row.queue.messagesUnacknowledged ?? 0 > 0
-            return [row.isStalled ? 1 : 0, holdsAny ? 1 : 0, quarters, Self.magnitude(held) / 2]
+            return [row.isStalled ? 1 : 0, holdsAny ? 1 : 0, quartersOfPrefetch, Self.magnitude(meanUnacked) / 2]
         }
-        let active = (monitor.channels.value?.items ?? []).filter {
+        let activeChannels = (monitor.channels.value?.items ?? []).filter {
             ($0.messageStats?.publish?.value ?? 0) > 0 || ($0.consumerCount ?? 0) > 0
         }
-        clients = Self.ordered(active, name: \.name) { channel in
+        clients = Self.ordered(activeChannels, name: \.name) { channel in
             let points = monitor.history.object(.channel(channel.name))
             return [Self.magnitude(Self.mean(points) { ($0.incoming ?? 0) + ($0.outgoing ?? 0) })]
         }
@@ -86,9 +88,9 @@ struct Dashboard: Sendable {
 
     /// Keeps the queues in the order of an earlier dashboard, so that they do not move while a dialog is open.
     mutating func keepOrder(of old: Dashboard) {
-        let fresh = Dictionary(queues.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
-        queues = old.queues.compactMap { fresh[$0.id] }
-        unacked = old.unacked.compactMap { fresh[$0.id] }
+        let currentRows = Dictionary(queues.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
+        queues = old.queues.compactMap { currentRows[$0.id] }
+        unacked = old.unacked.compactMap { currentRows[$0.id] }
     }
 
     private mutating func addRoutes(_ monitor: MonitorState, _ rows: [QueueRow], _ problems: ShownProblems) {
@@ -96,13 +98,15 @@ struct Dashboard: Sendable {
         let wiring = monitor.wiring.value
         let targets = Set(wiring?.bindings.values.joined().map(\.destinationID) ?? [])
         var rates: [ObjectRef: Double] = [:]
-        var places: [ObjectRef: Int] = [:]
+        var queuePositions: [ObjectRef: Int] = [:]
         for exchange in exchanges { rates[.exchange(exchange.id)] = exchange.publishIn?.rate }
         for row in rows where targets.contains(row.id) { rates[.queue(row.id)] = row.inRate }
-        for (place, row) in queues.enumerated() where targets.contains(row.id) { places[.queue(row.id)] = place }
-        let direct = wiring.map(directBranches) ?? [:]
+        for (position, row) in queues.enumerated() where targets.contains(row.id) {
+            queuePositions[.queue(row.id)] = position
+        }
+        let defaultExchangeBranches = wiring.map(directBranches) ?? [:]
         func branches(_ exchange: ExchangeInfo) -> [Branch]? {
-            guard !exchange.name.isEmpty else { return direct[exchange.vhost.exact] }
+            guard !exchange.name.isEmpty else { return defaultExchangeBranches[exchange.vhost.exact] }
             guard let bindings = wiring?.bindings(from: exchange.id) else { return nil }
             let byTarget = Dictionary(grouping: bindings) { binding -> ObjectRef in
                 binding.destinationType == .queue ? .queue(binding.destinationID) : .exchange(binding.destinationID)
@@ -112,21 +116,22 @@ struct Dashboard: Sendable {
                 let keys = bindings.prefix(3).map(\.routingKey).filter { hasKeys && !$0.isEmpty }
                 return Branch(keys: keys.joined(separator: " "), target: target, rate: rates[target])
             }
-            branches = Self.ordered(branches, name: \.target.id) { [-(places[$0.target] ?? queues.count)] }
+            // Use the order of the Queues box. The position is negated because the highest rank comes first.
+            branches = Self.ordered(branches, name: \.target.id) { [-(queuePositions[$0.target] ?? queues.count)] }
             if let name = exchange.alternateExchange {
                 let target = ObjectRef.exchange(ObjectID(vhost: exchange.vhost, name: name))
                 branches.append(Branch(keys: "(else)", target: target, rate: rates[target]))
             }
             return branches
         }
-        let all = exchanges.map { Route(exchange: $0, branches: branches($0)) }
+        let allRoutes = exchanges.map { Route(exchange: $0, branches: branches($0)) }
         func traffic(_ route: Route) -> Double {
             Self.mean(monitor.history.object(.exchange(route.exchange.id))) { $0.incoming }
                 ?? route.exchange.publishIn?.rate ?? 0
         }
-        let shown = all.filter { traffic($0) > 0 || $0.branches?.isEmpty == false }
+        let routesInUse = allRoutes.filter { traffic($0) > 0 || $0.branches?.isEmpty == false }
 
-        routes = Self.ordered(shown, name: \.exchange.id) {
+        routes = Self.ordered(routesInUse, name: \.exchange.id) {
             [problems[.exchange($0.exchange.id)].count, Self.magnitude(traffic($0))]
         }
     }
@@ -135,9 +140,12 @@ struct Dashboard: Sendable {
     /// them.
     private func directBranches(_ wiring: Wiring) -> [ExactName: [Branch]] {
         guard wiring.hasAllBindings else { return [:] }
-        let bound = Set(wiring.bindings.values.joined().filter { $0.destinationType == .queue }.map(\.destinationID))
-        let fed = queues.filter { !bound.contains($0.id) && (Self.mean($0.points) { $0.publish } ?? 0) > 0 }
-        return Dictionary(grouping: fed, by: \.id.vhost.exact).mapValues { rows in
+        let boundQueueIDs = Set(
+            wiring.bindings.values.joined().filter { $0.destinationType == .queue }.map(\.destinationID))
+        let unboundActiveQueues = queues.filter {
+            !boundQueueIDs.contains($0.id) && (Self.mean($0.points) { $0.publish } ?? 0) > 0
+        }
+        return Dictionary(grouping: unboundActiveQueues, by: \.id.vhost.exact).mapValues { rows in
             rows.map { Branch(keys: "", target: .queue($0.id), rate: $0.queue.rate(\.publish)) }
         }
     }

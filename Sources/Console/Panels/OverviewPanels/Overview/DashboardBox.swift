@@ -62,7 +62,8 @@ extension BoxView {
     package func rows(_ size: Size, from first: Int, height: Int = 1, selected: ObjectRef?) -> [Slot] {
         let targets = targets
         let visibleCount = max(0, size.rows - first) / height
-        let top = max(0, (targets.firstIndex { $0 == selected } ?? 0) - visibleCount + 1)
+        let selectedIndex = targets.firstIndex { $0 == selected } ?? 0
+        let top = max(0, selectedIndex - visibleCount + 1)
         return targets.dropFirst(top).prefix(visibleCount).enumerated().map { line, ref in
             Slot(ref: ref, area: Rect(column: 0, row: first + line * height, columns: size.columns, rows: height))
         }

@@ -36,71 +36,73 @@ package struct DashboardLayout {
         }
         let width = size.columns
         let height = size.rows
-        let nodes = Self.frame + min(wanted(.nodes), height < 26 ? 1 : height / 7)
-        let leastTop = height < 22 ? 4 : max(5, height / 4)
-        let problems = Self.frame + min(wanted(.attention), max(4, height / 4), height - nodes - leastTop - 8)
-        let rest = height - nodes - problems
-        let queues = Self.frame + wanted(.queues)
-        let exchanges = Self.frame + wanted(.exchanges)
-        var top = max(leastTop, min(height / 3, rest - max(queues, exchanges)))
+        let nodesHeight = Self.frame + min(wanted(.nodes), height < 26 ? 1 : height / 7)
+        let minTopHeight = height < 22 ? 4 : max(5, height / 4)
+        let problemsHeight =
+            Self.frame + min(wanted(.attention), max(4, height / 4), height - nodesHeight - minTopHeight - 8)
+        let remainingHeight = height - nodesHeight - problemsHeight
+        let queuesHeight = Self.frame + wanted(.queues)
+        let exchangesHeight = Self.frame + wanted(.exchanges)
+        var topHeight = max(minTopHeight, min(height / 3, remainingHeight - max(queuesHeight, exchangesHeight)))
         // If the rows under the queue list are too few for a queue's charts, shrink the top band until those charts
         // fit, so that no rows stay blank.
-        if rest - top > queues, rest - queues - Self.minExtra >= leastTop {
-            top = min(top, rest - queues - Self.minExtra)
+        if remainingHeight - topHeight > queuesHeight, remainingHeight - queuesHeight - Self.minExtra >= minTopHeight {
+            topHeight = min(topHeight, remainingHeight - queuesHeight - Self.minExtra)
         }
-        let middle = rest - top
+        let middleHeight = remainingHeight - topHeight
 
-        let unacked = max(Self.minUnacked, width * 35 / 100)
-        let confirms = min((width - unacked) / 2, width * 3 / 10)
-        let first = width - confirms - unacked
-        areas[.messages] = Rect(column: 0, row: 0, columns: first, rows: top)
-        areas[.confirms] = Rect(column: first, row: 0, columns: confirms, rows: top)
-        areas[.unacked] = Rect(column: first + confirms, row: 0, columns: unacked, rows: top)
-        areas[.attention] = Rect(column: 0, row: top, columns: width, rows: problems)
-        areas[.nodes] = Rect(column: 0, row: height - nodes, columns: width, rows: nodes)
+        let unackedWidth = max(Self.minUnacked, width * 35 / 100)
+        let confirmsWidth = min((width - unackedWidth) / 2, width * 3 / 10)
+        let messagesWidth = width - confirmsWidth - unackedWidth
+        areas[.messages] = Rect(column: 0, row: 0, columns: messagesWidth, rows: topHeight)
+        areas[.confirms] = Rect(column: messagesWidth, row: 0, columns: confirmsWidth, rows: topHeight)
+        areas[.unacked] = Rect(column: messagesWidth + confirmsWidth, row: 0, columns: unackedWidth, rows: topHeight)
+        areas[.attention] = Rect(column: 0, row: topHeight, columns: width, rows: problemsHeight)
+        areas[.nodes] = Rect(column: 0, row: height - nodesHeight, columns: width, rows: nodesHeight)
 
         // The Queues box widens to show whole names, but always leaves the minimum width for the Exchanges box.
         let split = min(width - Self.minSide, max(width * 64 / 100, queuesWidth))
-        var left = Rect(column: 0, row: top + problems, columns: split, rows: middle)
+        var leftArea = Rect(column: 0, row: topHeight + problemsHeight, columns: split, rows: middleHeight)
         // An empty list has nothing to chart, so its box takes the whole height of the band.
-        areas[.queues] = Self.take(wanted(.queues) > 1 ? queues : middle, from: &left)
-        queueCharts = left.rows > 0 ? left : nil
-        var right = Rect(column: split, row: top + problems, columns: width - split, rows: middle)
-        areas[.exchanges] = Self.take(wanted(.exchanges) > 1 ? exchanges : middle, from: &right)
-        if right.rows > 0, wanted(.clients) > 1 {
-            areas[.clients] = Self.take(Self.frame + wanted(.clients), from: &right)
+        areas[.queues] = Self.take(wanted(.queues) > 1 ? queuesHeight : middleHeight, from: &leftArea)
+        queueCharts = leftArea.rows > 0 ? leftArea : nil
+        var rightArea = Rect(column: split, row: topHeight + problemsHeight, columns: width - split, rows: middleHeight)
+        areas[.exchanges] = Self.take(wanted(.exchanges) > 1 ? exchangesHeight : middleHeight, from: &rightArea)
+        if rightArea.rows > 0, wanted(.clients) > 1 {
+            areas[.clients] = Self.take(Self.frame + wanted(.clients), from: &rightArea)
         }
-        exchangeCharts = right.rows > 0 ? right : nil
+        exchangeCharts = rightArea.rows > 0 ? rightArea : nil
     }
 
     /// Cuts rows off the top of an area. Takes the whole area if the rest would be too short for another box.
     private static func take(_ rows: Int, from area: inout Rect) -> Rect {
         let rows = area.rows - rows < minExtra ? area.rows : rows
-        let taken = Rect(column: area.column, row: area.row, columns: area.columns, rows: rows)
-        area = Rect(column: area.column, row: taken.endRow, columns: area.columns, rows: area.rows - rows)
-        return taken
+        let topPart = Rect(column: area.column, row: area.row, columns: area.columns, rows: rows)
+        area = Rect(column: area.column, row: topPart.endRow, columns: area.columns, rows: area.rows - rows)
+        return topPart
     }
 
     /// Stacks the first boxes in the order of the Tab key. The box with the focus is always among them.
     private mutating func stack(_ size: Size, focus: DashboardBox, wanted: (DashboardBox) -> Int) {
         let order = DashboardBox.allCases.filter { $0 != .clients }
         var rows: [DashboardBox: Int] = [:]
+        // Reserve one row for the totals line. It is given back below if the Messages box fits.
         var spareRows = size.rows - 1
         // First give each box that fits its minimum height.
         for box in [focus] + order where rows[box] == nil {
-            let least = Self.frame + min(wanted(box), 3)
-            guard least <= spareRows || box == focus else { continue }
-            rows[box] = min(least, max(0, spareRows))
-            spareRows -= min(least, max(0, spareRows))
+            let minHeight = Self.frame + min(wanted(box), 3)
+            guard minHeight <= spareRows || box == focus else { continue }
+            rows[box] = min(minHeight, max(0, spareRows))
+            spareRows -= min(minHeight, max(0, spareRows))
         }
         hasTotalsLine = rows[.messages] == nil
         if !hasTotalsLine { spareRows += 1 }
         // Then let the boxes grow with the rows that remain.
         for box in [focus] + order {
-            guard let has = rows[box] else { continue }
-            let more = max(0, min(spareRows, Self.frame + wanted(box) - has))
-            rows[box] = has + more
-            spareRows -= more
+            guard let currentHeight = rows[box] else { continue }
+            let growth = max(0, min(spareRows, Self.frame + wanted(box) - currentHeight))
+            rows[box] = currentHeight + growth
+            spareRows -= growth
         }
         rows[hasTotalsLine ? focus : .messages, default: 0] += max(0, spareRows)
         var row = hasTotalsLine ? 1 : 0

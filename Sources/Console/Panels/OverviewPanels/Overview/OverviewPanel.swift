@@ -23,10 +23,10 @@ package struct OverviewPanel: BackgroundPanel {
         ("Unacked", "deliveries that consumers hold, their prefetch limit, and the time since the last ack"),
     ]
     package static let actions = PanelActions(
-        list: [.nextBox, .previousBox, .chartSpan, .declareQueue, .filter, .undo, .mute] + rowActions.map(\.0))
+        list: [.nextBox, .previousBox, .chartSpan, .declareQueue, .filter, .undo, .mute] + rowActions.map(\.action))
 
     /// The actions on the selected row. Each is paired with the kinds of object it accepts, named by their panel.
-    private static let rowActions: [(Action, [PanelID])] = [
+    private static let rowActions: [(action: Action, kinds: [PanelID])] = [
         (.purgeQueue, [.queues]), (.deleteQueue, [.queues]), (.browse, [.queues]), (.move, [.queues]),
         (.bind, [.queues, .exchanges]), (.publish, [.queues, .exchanges]), (.closeConnection, [.channels]),
         (.faultMenu, [.nodes]), (.restartNode, [.nodes]),
@@ -39,7 +39,7 @@ package struct OverviewPanel: BackgroundPanel {
     private var chosenBox: DashboardBox?
     private var chosenRows: [DashboardBox: ObjectRef] = [:]
     /// A queue that the user has declared here and that is not listed yet.
-    private var declared: (id: QueueID, at: Duration)?
+    private var declaredQueue: (id: QueueID, at: Duration)?
 
     /// If a declared queue is still not listed after this time, the overview stops showing it.
     private static let maxListingTime: Duration = .seconds(30)
@@ -48,10 +48,10 @@ package struct OverviewPanel: BackgroundPanel {
 
     /// Returns a placeholder row for the queue that was just declared, until that queue appears in `rows`.
     private mutating func unlisted(among rows: [QueueRow], _ state: any PanelContext) -> [QueueRow] {
-        guard let (id, time) = declared, !rows.contains(where: { $0.id == id }),
-            (state.monitor.queues.sampledAt ?? time) - time < Self.maxListingTime
+        guard let (id, declaredAt) = declaredQueue, !rows.contains(where: { $0.id == id }),
+            (state.monitor.queues.sampledAt ?? declaredAt) - declaredAt < Self.maxListingTime
         else {
-            declared = nil
+            declaredQueue = nil
             return []
         }
         return [QueueRow(QueueInfo(vhost: id.vhost, name: id.name), QueueContext(state))]
@@ -82,9 +82,9 @@ package struct OverviewPanel: BackgroundPanel {
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
         guard state.panel == .overview, !state.showsPast else { return [] }
         let effects = ranking.follow(state.monitor, at: state.now)
-        guard let awaited = state.queues.awaited else { return effects }
-        select(awaited, in: .queues)
-        declared = (awaited.id, state.now)
+        guard let newQueue = state.queues.awaited else { return effects }
+        select(newQueue, in: .queues)
+        declaredQueue = (newQueue.id, state.now)
         afterAnswer(state, hasSameLists: false)
         return [.await(nil, in: .queues)] + effects
     }
@@ -96,12 +96,12 @@ package struct OverviewPanel: BackgroundPanel {
             traffic.record(state.monitor)
         }
         guard state.panel == .overview, !hasSameLists else { return }
-        let old = dashboard
+        let previousDashboard = dashboard
         let rows = state.loadedQueues
         dashboard = Dashboard(
             state.monitor, queues: rows + unlisted(among: rows, state), selected: chosenRows[.queues]?.id,
             problems: state.problems)
-        if state.dialog?.freezesRows == true { dashboard.keepOrder(of: old) }
+        if state.dialog?.freezesRows == true { dashboard.keepOrder(of: previousDashboard) }
     }
 
     package static func clients(_ state: any PanelContext) -> [Client] {
@@ -111,10 +111,10 @@ package struct OverviewPanel: BackgroundPanel {
 
     /// The queues that are requested one by one if the broker has too many to list in full.
     package static func queuesToRead(_ state: any PanelContext) -> [QueueID] {
-        let own = state[Self.self]
-        let shown = [DashboardBox.queues, .unacked].flatMap { slots(of: $0, state).map(\.ref.id) }
-        let chosen = own.chosenRows[.queues].map { [$0.id] } ?? []
-        return (chosen + shown + own.ranking.candidates).uniqued()
+        let overview = state[Self.self]
+        let visibleIDs = [DashboardBox.queues, .unacked].flatMap { slots(of: $0, state).map(\.ref.id) }
+        let selectedIDs = overview.chosenRows[.queues].map { [$0.id] } ?? []
+        return (selectedIDs + visibleIDs + overview.ranking.candidates).uniqued()
     }
 
     // MARK: Focus and selection
@@ -122,9 +122,12 @@ package struct OverviewPanel: BackgroundPanel {
     /// The box that receives key presses. Until the user chooses one, it is the box of problems if there are any, or
     /// else the Queues box.
     package static func focus(_ state: any PanelContext) -> DashboardBox {
-        let box =
-            state[Self.self].chosenBox ?? (state.verdict.alarms.isEmpty && state.problem == nil ? .queues : .attention)
-        return box == .clients && layout(state, focus: .queues).areas[box] == nil ? .queues : box
+        guard let box = state[Self.self].chosenBox else {
+            return state.verdict.alarms.isEmpty && state.problem == nil ? .queues : .attention
+        }
+        // The Clients box exists only on a large screen, and the terminal may have shrunk since it was chosen.
+        let isOffScreen = box == .clients && layout(state, focus: .queues).areas[box] == nil
+        return isOffScreen ? .queues : box
     }
 
     package static func layout(_ state: any PanelContext, focus: DashboardBox) -> DashboardLayout {
@@ -137,8 +140,8 @@ package struct OverviewPanel: BackgroundPanel {
     private static func selection(in box: DashboardBox, _ state: any PanelContext) -> ObjectRef? {
         // This runs for every key hint in the footer, so avoid building the box of problems, which is slow.
         let targets = box == .attention ? AttentionBox.targets(state) : box.view(state).targets
-        let chosen = state[Self.self].chosenRows[box]
-        return chosen.flatMap { targets.contains($0) ? $0 : nil } ?? targets.first
+        if let chosenRow = state[Self.self].chosenRows[box], targets.contains(chosenRow) { return chosenRow }
+        return targets.first
     }
 
     private static func slots(of box: DashboardBox, _ state: any PanelContext) -> [Slot] {
@@ -153,7 +156,7 @@ package struct OverviewPanel: BackgroundPanel {
 
     package static func refusal(of action: Action, _ state: any PanelContext) -> String? {
         if action == .closeConnection, !state.clientsAtFault.isEmpty { return nil }
-        guard let kinds = rowActions.first(where: { $0.0 == action })?.1 else { return nil }
+        guard let kinds = rowActions.first(where: { $0.action == action })?.kinds else { return nil }
         guard let ref = target(state), kinds.contains(ref.panel) else {
             if action == .closeConnection { return "no client is selected, and no client is causing a problem" }
             let box = kinds[0] == .nodes ? "Nodes" : "Queues"
@@ -167,8 +170,8 @@ package struct OverviewPanel: BackgroundPanel {
         let ref = Self.selection(state)
         if let step = action.step?.lines(height: Self.slots(of: box, state).count) {
             let targets = box.view(state).targets
-            guard let here = targets.firstIndex(where: { $0 == ref }) else { return [] }
-            select(targets[min(max(0, here + step), targets.count - 1)], in: box)
+            guard let currentIndex = targets.firstIndex(where: { $0 == ref }) else { return [] }
+            select(targets[min(max(0, currentIndex + step), targets.count - 1)], in: box)
             return [.selectionMoved]
         }
         // A box shows too few rows for a filter to be useful, so open the full panel and filter there.
@@ -178,16 +181,17 @@ package struct OverviewPanel: BackgroundPanel {
         guard action == .open else { return nil }
         if ref == AttentionBox.audit { return [.enter(.audit, at: nil)] }
         if let ref, state.problem(at: ref) != nil { return [.open(ref)] }
-        return [.enter(box.panel, at: ref?.panel == box.panel && box != .attention ? ref : nil)]
+        let isListedInPanel = ref?.panel == box.panel && box != .attention
+        return [.enter(box.panel, at: isListedInPanel ? ref : nil)]
     }
 
     /// Moves the focus to the next or the previous box. A small screen brings that box into view.
     fileprivate static func turn(_ step: Int, _ state: any PanelContext) -> [PanelEffect] {
-        let here = focus(state)
-        let hasClients = layout(state, focus: here).areas[.clients] != nil
+        let currentBox = focus(state)
+        let hasClients = layout(state, focus: currentBox).areas[.clients] != nil
         let boxes = DashboardBox.allCases.filter { $0 != .clients || hasClients }
-        let place = (boxes.firstIndex(of: here) ?? 0) + step + boxes.count
-        return [change { $0.select(nil, in: boxes[place % boxes.count]) }]
+        let index = (boxes.firstIndex(of: currentBox) ?? 0) + step + boxes.count
+        return [change { $0.select(nil, in: boxes[index % boxes.count]) }]
     }
 
     /// A click focuses a box and selects a row. A click on the selected row opens it.
@@ -195,14 +199,16 @@ package struct OverviewPanel: BackgroundPanel {
         func hits(_ area: Rect, _ column: Int, _ row: Int) -> Bool {
             (area.column..<area.endColumn).contains(column) && (area.row..<area.endRow).contains(row)
         }
-        let focused = Self.focus(state)
-        let selected = Self.selection(state)
-        guard let (box, area) = Self.layout(state, focus: focused).areas.first(where: { hits($0.value, column, row) })
+        let focusedBox = Self.focus(state)
+        let selectedRef = Self.selection(state)
+        guard
+            let (box, area) = Self.layout(state, focus: focusedBox).areas.first(where: { hits($0.value, column, row) })
         else { return [] }
         let inside = TitledBox.inside(area)
         let slot = Self.slots(of: box, state).first { hits($0.area, column - inside.column, row - inside.row) }
         select(slot?.ref, in: box)
-        return [.selectionMoved] + (box == focused && slot != nil && slot?.ref == selected ? [.perform(.open)] : [])
+        let wasAlreadySelected = box == focusedBox && slot != nil && slot?.ref == selectedRef
+        return [.selectionMoved] + (wasAlreadySelected ? [.perform(.open)] : [])
     }
 
     // MARK: Drawing
@@ -235,25 +241,26 @@ package struct OverviewPanel: BackgroundPanel {
     ) {
         let view = box.view(state)
         let inside = TitledBox.inside(area)
-        let selected = selection(in: box, state)
-        let slots = view.slots(inside.size, selected: selected)
+        let selectedRef = selection(in: box, state)
+        let slots = view.slots(inside.size, selected: selectedRef)
         var border = view.border(inside.size, slots)
         border.key = state.isSnapshot ? nil : border.key ?? state.keyName(opening: box.panel)
         border.isFocused = hasFocus
         canvas.draw(border, in: area) { view.draw(slots, &$0) }
         if box != .attention, state.showsOldFigures || view.isStale { canvas.restyle(inside, .stale) }
-        guard hasFocus, let slot = slots.first(where: { $0.ref == selected })?.area else { return }
+        guard hasFocus, let slot = slots.first(where: { $0.ref == selectedRef })?.area else { return }
         let line = Rect(
             column: inside.column + slot.column - 1, row: inside.row + slot.row, columns: slot.columns + 2, rows: 1)
         canvas.put(">", .key, column: line.column, row: line.row)
-        let look = canvas.style(.selection)
+        let selectionStyle = canvas.style(.selection)
         canvas.draw { frame in
             for column in line.column..<line.endColumn {
                 // Sparklines are drawn in braille. They are not reversed, because the empty dots would then look
                 // filled.
                 let isChart = ("\u{2801}"..."\u{28FF}").contains(frame[column, line.row].text)
                 frame.restyle(Rect(column: column, row: line.row, columns: 1, rows: 1)) {
-                    $0 = $0.on(look.background).adding(isChart ? [] : look.attributes.intersection(.reverse))
+                    $0 = $0.on(selectionStyle.background).adding(
+                        isChart ? [] : selectionStyle.attributes.intersection(.reverse))
                 }
             }
         }
@@ -281,8 +288,8 @@ extension PanelContext {
     fileprivate var loadedQueues: [QueueRow] {
         let wiring = monitor.wiring.value
         let context = QueueContext(self)
-        let unlisted = (monitor.counted?.offPage ?? []).map { QueueRow($0, context) }
-        return (queues.loaded.compactMap(\.queueRow) + unlisted).map { row in
+        let offPageRows = (monitor.counted?.offPage ?? []).map { QueueRow($0, context) }
+        return (queues.loaded.compactMap(\.queueRow) + offPageRows).map { row in
             guard row.queue.consumers != 0, row.queue.consumerDetails == nil,
                 let consumers = wiring?.consumers(of: row.queue)
             else { return row }

@@ -68,8 +68,8 @@ struct RankByRate: PanelRequest {
         Task {
             let queues = await busiest(at: context.endpoint)
             context.post([
-                OverviewPanel.update { own, state in
-                    own.ranking.receive(queues, vhost: vhost, at: state.now)
+                OverviewPanel.update { overview, state in
+                    overview.ranking.receive(queues, vhost: vhost, at: state.now)
                     return []
                 }
             ])

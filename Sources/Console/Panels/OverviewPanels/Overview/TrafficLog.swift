@@ -13,27 +13,28 @@ package struct TrafficLog: Sendable {
         let history = monitor.history.overview
 
         // RabbitMQ omits a rate that has always been 0. Fill in 0, so that the chart draws a line along its base.
-        let current: [(WritableKeyPath<OverviewPoint, Double?>, Double?)] = [
+        let currentRates: [(WritableKeyPath<OverviewPoint, Double?>, Double?)] = [
             (\.publish, monitor.rate(\.publish)), (\.deliver, monitor.rate(\.deliverGet)),
             (\.confirm, monitor.rate(\.confirm)),
         ]
-        func point(_ totals: OverviewPoint) -> OverviewPoint {
+        func withZeroRates(_ totals: OverviewPoint) -> OverviewPoint {
             var totals = totals
-            for (figure, rate) in current where rate == 0 && totals[keyPath: figure] == nil {
+            for (figure, rate) in currentRates where rate == 0 && totals[keyPath: figure] == nil {
                 totals[keyPath: figure] = 0
             }
             return totals
         }
-        if let first = points.first?.time {
-            let earlier = history.prefix { $0.time < first }
-            points.insert(contentsOf: earlier.map(point), at: 0)
+        if let oldestTime = points.first?.time {
+            let earlierSamples = history.prefix { $0.time < oldestTime }
+            points.insert(contentsOf: earlierSamples.map(withZeroRates), at: 0)
         }
-        let last = points.last?.time
-        let later = history.reversed().prefix { sample in last.map { sample.time > $0 } ?? true }
-        points += later.reversed().map(point)
-        guard let newest = points.last?.time else { return }
+        let lastRecordedTime = points.last?.time
+        let newSamples = history.reversed().prefix { sample in lastRecordedTime.map { sample.time > $0 } ?? true }
+        points += newSamples.reversed().map(withZeroRates)
+        guard let newestTime = points.last?.time else { return }
 
-        points.removeFirst(points.prefix { newest - $0.time > ChartSpan.hour.length }.count)
+        let expiredCount = points.prefix { newestTime - $0.time > ChartSpan.hour.length }.count
+        points.removeFirst(expiredCount)
     }
 
 }

@@ -57,25 +57,25 @@ extension PanelContext {
 }
 
 extension Mutation {
-    /// Replaces a policy with `rest`, the same policy without its mirroring keys, or clears it if no key is left. Fails
-    /// if the policy has changed since the checklist was read.
-    fileprivate static func stripMirroring(leaving rest: PolicyInfo) -> Mutation {
+    /// Replaces a policy with `strippedPolicy`, the same policy without its mirroring keys, or clears it if no key is
+    /// left. Fails if the policy has changed since the checklist was read.
+    fileprivate static func stripMirroring(leaving strippedPolicy: PolicyInfo) -> Mutation {
         var mutation: Mutation =
-            if !rest.definition.isEmpty {
-                .setPolicy(rest)
-            } else if rest.isOperator {
-                .clearOperatorPolicy(rest.id)
+            if !strippedPolicy.definition.isEmpty {
+                .setPolicy(strippedPolicy)
+            } else if strippedPolicy.isOperator {
+                .clearOperatorPolicy(strippedPolicy.id)
             } else {
-                .clearPolicy(rest.id)
+                .clearPolicy(strippedPolicy.id)
             }
         mutation.creates = nil
         mutation.perform = { [perform = mutation.perform] context throws(EndpointError) in
-            var current = try await context.endpoint.allPolicies(vhost: rest.vhost).first {
-                $0.id == rest.id && $0.isOperator == rest.isOperator
+            var currentPolicy = try await context.endpoint.allPolicies(vhost: strippedPolicy.vhost).first {
+                $0.id == strippedPolicy.id && $0.isOperator == strippedPolicy.isOperator
             }
-            let settings = current?.definition.withoutMirroring ?? [:]
-            current?.definition = settings
-            guard current == rest else {
+            let settings = currentPolicy?.definition.withoutMirroring ?? [:]
+            currentPolicy?.definition = settings
+            guard currentPolicy == strippedPolicy else {
                 throw .notBegun("the change", reason: "the policy has changed since the checklist was read")
             }
             return try await perform(context)
@@ -107,8 +107,8 @@ extension Mutation {
                         "enabling",
                         reason: "the nodes run \(releases.joined(separator: " and ")); finish the upgrade first")
                 }
-                if let stopped = nodes.first(where: { $0.running == false }) {
-                    throw .notBegun("enabling", reason: "\(stopped.name) is not running, so its release is unknown")
+                if let stoppedNode = nodes.first(where: { $0.running == false }) {
+                    throw .notBegun("enabling", reason: "\(stoppedNode.name) is not running, so its release is unknown")
                 }
                 // The rules are RabbitMQ's (https://www.rabbitmq.com/docs/feature-flags).
                 return BlastRadius { _ in

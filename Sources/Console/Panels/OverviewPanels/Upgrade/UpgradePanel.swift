@@ -79,8 +79,14 @@ package struct UpgradePanel: ListPanel {
     package static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
         ObjectListView.draw(state, &canvas)
         guard state.list.opened == nil, let checklist = state.upgradeResults?.checklist else { return }
-        let role =
-            checklist.severity.flatMap { $0 > .note ? $0.role : nil } ?? (checklist.gaps.isEmpty ? .good : .warning)
+        let role: ThemeRole =
+            if let severity = checklist.severity, severity > .note {
+                severity.role
+            } else if checklist.gaps.isEmpty {
+                .good
+            } else {
+                .warning
+            }
         let step = checklist.steps.first.map { "to \($0): " } ?? ""
         canvas.putInCorner(
             ["\(checklist.title), \(checklist.verdict)", step + checklist.verdict, checklist.verdict], role,
@@ -120,12 +126,12 @@ struct UpgradeResults: Sendable {
                 rows.append(UpgradeRow(content: .item(item), place: rows.count, step: number + 1))
             }
         }
-        let leftOut = checklist.items.count - rows.count { $0.item != nil }
+        let omittedCount = checklist.items.count - rows.count { $0.item != nil }
         add(checklist.gaps, .gap)
         add(checklist.unseen, .unseen)
         page = Page(
-            items: rows, page: 1, pageSize: rows.count, filteredCount: rows.count + leftOut,
-            totalCount: rows.count + leftOut)
+            items: rows, page: 1, pageSize: rows.count, filteredCount: rows.count + omittedCount,
+            totalCount: rows.count + omittedCount)
     }
 }
 

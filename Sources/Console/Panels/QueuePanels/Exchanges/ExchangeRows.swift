@@ -46,7 +46,7 @@ enum ExchangeRows {
     }
 
     private static func words(_ exchange: ExchangeInfo) -> String {
-        let how =
+        let routingRule =
             switch exchange.type {
             case "direct": "to bindings whose key equals the routing key"
             case "fanout": "to all bindings and ignores the routing key"
@@ -56,8 +56,8 @@ enum ExchangeRows {
             default: "by the rules of its plugin"
             }
         if exchange.name.isEmpty { return "routes to the queue whose name is the routing key." }
-        let rest = exchange.alternateExchange.map { "; unroutable messages go to \($0)" } ?? ""
-        return "routes \(how)\(rest)."
+        let alternateNote = exchange.alternateExchange.map { "; unroutable messages go to \($0)" } ?? ""
+        return "routes \(routingRule)\(alternateNote)."
     }
 
     private static func flags(_ exchange: ExchangeInfo) -> [(isSet: Bool, letters: String, word: String)] {

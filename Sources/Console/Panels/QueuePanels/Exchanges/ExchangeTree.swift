@@ -21,10 +21,10 @@ struct ExchangeTree {
 
     /// Creates the tree from one exchange, or from every exchange without a binding to it. If exchanges are bound
     /// to each other in a cycle, one of them becomes a root too.
-    init(_ exchanges: [ExchangeInfo], _ all: [BindingInfo], queues: [QueueInfo], from root: ObjectID?) {
+    init(_ exchanges: [ExchangeInfo], _ allBindings: [BindingInfo], queues: [QueueInfo], from root: ObjectID?) {
         types = Dictionary(exchanges.map { ($0.id, $0.type ?? "") }, uniquingKeysWith: { first, _ in first })
-        let named = all.filter { !$0.source.isEmpty }
-        bindings = Dictionary(grouping: named) { ObjectID(vhost: $0.vhost, name: $0.source) }
+        let explicitBindings = allBindings.filter { !$0.source.isEmpty }
+        bindings = Dictionary(grouping: explicitBindings) { ObjectID(vhost: $0.vhost, name: $0.source) }
             .mapValues { $0.sorted { ($0.routingKey, $0.destination) < ($1.routingKey, $1.destination) } }
         for exchange in exchanges { rates[.exchange(exchange.id)] = exchange.publishIn?.rate }
         for queue in queues { rates[.queue(queue.id)] = queue.rate(\.publish) }
@@ -33,22 +33,24 @@ struct ExchangeTree {
             return
         }
         let destinations = Set(
-            named.filter { $0.destinationType == .exchange }.map { ObjectID(vhost: $0.vhost, name: $0.destination) })
+            explicitBindings.filter { $0.destinationType == .exchange }.map {
+                ObjectID(vhost: $0.vhost, name: $0.destination)
+            })
         let exchangeIDs = exchanges.map(\.id).filter { !$0.name.isEmpty }.sorted()
         for id in exchangeIDs where !destinations.contains(id) && bindings[id] != nil { grow(id) }
         // Any exchange with bindings that was not reached above is in a cycle, or is reached only from one.
-        for id in exchangeIDs where bindings[id] != nil && !seen.contains(id) { grow(id) }
-        let idle = exchangeIDs.filter { bindings[$0] == nil && !destinations.contains($0) }
-        if !idle.isEmpty {
+        for id in exchangeIDs where bindings[id] != nil && !visitedExchanges.contains(id) { grow(id) }
+        let unboundExchanges = exchangeIDs.filter { bindings[$0] == nil && !destinations.contains($0) }
+        if !unboundExchanges.isEmpty {
             if !lines.isEmpty { add(.empty) }
-            add(.head("\(idle.count) WITHOUT BINDINGS"))
+            add(.head("\(unboundExchanges.count) WITHOUT BINDINGS"))
         }
-        for id in idle {
+        for id in unboundExchanges {
             add(.row(title(id), .dim, ObjectDetail.Link(opens: .exchange(id))))
         }
     }
 
-    private var seen: Set<ObjectID> = []
+    private var visitedExchanges: Set<ObjectID> = []
 
     private func title(_ id: ObjectID) -> String {
         let type = types[id].map { " (\($0))" } ?? ""
@@ -66,27 +68,29 @@ struct ExchangeTree {
     private mutating func grow(_ root: ObjectID) {
         if !lines.isEmpty { add(.empty) }
         add(.row(title(root), .title, ObjectDetail.Link(opens: .exchange(root))))
-        grow(under: root, indent: "", above: [root])
+        grow(under: root, indent: "", ancestors: [root])
     }
 
-    private mutating func grow(under id: ObjectID, indent: String, above: Set<ObjectID>) {
-        seen.insert(id)
+    private mutating func grow(under id: ObjectID, indent: String, ancestors: Set<ObjectID>) {
+        visitedExchanges.insert(id)
         let children = bindings[id] ?? []
-        for (place, binding) in children.enumerated() {
+        for (index, binding) in children.enumerated() {
             guard !isCut else { return }
-            let isLast = place == children.count - 1
+            let isLast = index == children.count - 1
             let key = binding.routingKey.isEmpty ? "" : "\(binding.routingKey) "
             let arguments = binding.arguments.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value) " }.joined()
-            let next = ObjectID(vhost: binding.vhost, name: binding.destination)
+            let destination = ObjectID(vhost: binding.vhost, name: binding.destination)
             let isExchange = binding.destinationType == .exchange
-            let isCycle = isExchange && above.contains(next)
-            let name = isExchange ? title(next) : "queue \(binding.destination)" + rate(.queue(next))
+            let isCycle = isExchange && ancestors.contains(destination)
+            let name = isExchange ? title(destination) : "queue \(binding.destination)" + rate(.queue(destination))
             add(
                 .row(
                     "\(indent)\(isLast ? "└─" : "├─") \(key)\(arguments)→ \(name)\(isCycle ? " ↺" : "")",
                     isExchange ? .title : .text, binding.link(to: .destination)))
-            if isExchange, !isCycle, above.count < Self.depthLimit {
-                grow(under: next, indent: indent + (isLast ? "   " : "│  "), above: above.union([next]))
+            if isExchange, !isCycle, ancestors.count < Self.depthLimit {
+                grow(
+                    under: destination, indent: indent + (isLast ? "   " : "│  "),
+                    ancestors: ancestors.union([destination]))
             }
         }
     }

@@ -55,13 +55,13 @@ struct RouteTester: PanelDialog {
     init(exchange: ObjectID) { self.exchange = exchange }
 
     func handle(_ pressed: Key, _ state: any PanelContext) -> [PanelEffect] {
-        var next = self
+        var tester = self
         switch pressed {
         case .escape, .control("c"): return [.dialog(nil), ExchangesPanel.change { $0.topology = nil }]
-        case .tab, .backTab, .up, .down: next.isInHeaders.toggle()
-        default: _ = isInHeaders ? next.headers.handle(pressed) : next.key.handle(pressed)
+        case .tab, .backTab, .up, .down: tester.isInHeaders.toggle()
+        default: _ = isInHeaders ? tester.headers.handle(pressed) : tester.key.handle(pressed)
         }
-        return [.dialog(next)]
+        return [.dialog(tester)]
     }
 
     mutating func paste(_ line: String) { if isInHeaders { headers.insert(line) } else { key.insert(line) } }
@@ -69,11 +69,11 @@ struct RouteTester: PanelDialog {
     func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
         let area = ChromeLayout(canvas.size).panel
         let lines = lines(state, width: area.columns - 4)
-        let hidden = lines.count - (area.rows - 5)
+        let hiddenCount = lines.count - (area.rows - 5)
         canvas.fill(area, .text)
         let box = TitledBox(
             "Route from \(ObjectRef.exchange(exchange).name)", count: "in \(exchange.vhost)",
-            note: hidden > 0 ? "\(hidden) more lines" : "nothing is published", isFocused: true)
+            note: hiddenCount > 0 ? "\(hiddenCount) more lines" : "nothing is published", isFocused: true)
         canvas.draw(box, in: area) { canvas in
             for (row, (label, field)) in [("routing key", key), ("headers", headers)].enumerated() {
                 canvas.put(label, .dim, column: 0, row: row)
@@ -103,26 +103,27 @@ struct RouteTester: PanelDialog {
             let (route, steps) = topology.trace(
                 from: exchange.name, key: key.text, headers: try Form.arguments(headers.text, field: .headers))
             var lines = paragraph(Self.verdict(route)) + [("", .text)]
-            var seen = Set<ExactName>()
-            addBranches(of: exchange.name, indent: "", topology, route, steps, &seen, &lines)
+            var visitedExchanges = Set<ExactName>()
+            addBranches(of: exchange.name, indent: "", topology, route, steps, &visitedExchanges, &lines)
             return lines
         } catch {
-            return paragraph(
-                ((error as? Form.Problem)?.text ?? (error as? EndpointError)?.message ?? "\(error)", .critical))
+            let message = (error as? Form.Problem)?.text ?? (error as? EndpointError)?.message ?? "\(error)"
+            return paragraph((message, .critical))
         }
     }
 
     private static func verdict(_ route: Route) -> Phrase {
-        let certain = route.certainQueues.map(\.wrappedValue).sorted()
-        let reached = "\(certain.count.counting("queue")): \(certain.joined(separator: ", "))."
+        let certainQueues = route.certainQueues.map(\.wrappedValue).sorted()
+        let queueList = "\(certainQueues.count.counting("queue")): \(certainQueues.joined(separator: ", "))."
         guard route.isExact else {
             return (
                 "Unknown: the message goes through an exchange whose routing Warren cannot predict."
-                    + (certain.isEmpty ? "" : " It certainly reaches " + reached), .warning
+                    + (certainQueues.isEmpty ? "" : " It certainly reaches " + queueList), .warning
             )
         }
-        return certain.isEmpty
-            ? ("The message is unroutable: it reaches no queue.", .warning) : ("The message reaches " + reached, .good)
+        return certainQueues.isEmpty
+            ? ("The message is unroutable: it reaches no queue.", .warning)
+            : ("The message reaches " + queueList, .good)
     }
 
     /// The sign in front of a branch, and the colour of its line.
@@ -134,32 +135,35 @@ struct RouteTester: PanelDialog {
     /// Adds the bindings and the alternate exchange of an exchange. Those that the message follows come first.
     private func addBranches(
         of name: String, indent: String, _ topology: VhostTopology, _ route: Route, _ steps: Set<Route.Step>,
-        _ seen: inout Set<ExactName>, _ lines: inout [Phrase]
+        _ visitedExchanges: inout Set<ExactName>, _ lines: inout [Phrase]
     ) {
-        guard let found = topology.routingExchange(name), seen.insert(name.exact).inserted, seen.count < Self.maxLines
-        else { return }
-        var branches = found.bindings.map {
+        guard let routingExchange = topology.routingExchange(name) else { return }
+        let isFirstVisit = visitedExchanges.insert(name.exact).inserted
+        guard isFirstVisit, visitedExchanges.count < Self.maxLines else { return }
+        var branches = routingExchange.bindings.map {
             (
                 label: $0.condition, to: $0.destination, isQueue: $0.destinationType == .queue,
                 isTaken: steps.contains(.binding($0))
             )
         }
-        if let alternate = found.alternate {
+        if let alternate = routingExchange.alternate {
             branches.append(("(unroutable)", alternate, false, steps.contains(.alternate(of: name.exact))))
         }
         branches.sort { ($0.isTaken ? 0 : 1, $0.to, $0.label) < ($1.isTaken ? 0 : 1, $1.to, $1.label) }
-        for (place, way) in branches.enumerated() where lines.count < Self.maxLines {
-            let isLast = place == branches.count - 1
-            let isUnknown = way.isTaken && way.isQueue && !route.certainQueues.contains(way.to.exact)
+        for (index, branch) in branches.enumerated() where lines.count < Self.maxLines {
+            let isLast = index == branches.count - 1
+            let isUnknown = branch.isTaken && branch.isQueue && !route.certainQueues.contains(branch.to.exact)
             let target =
-                way.isQueue ? "queue \(way.to)" : "exchange \(way.to) (\(topology.exchange(way.to)?.type ?? "missing"))"
-            let mark = Self.mark(isTaken: way.isTaken, isUnknown: isUnknown)
-            let branch = isLast ? "└─" : "├─"
-            let label = way.label.isEmpty ? "" : way.label + " "
-            lines.append(("\(mark.text) \(indent)\(branch) \(label)→ \(target)", mark.role))
-            if way.isTaken, !way.isQueue, indent.count < Self.maxIndentColumns {
+                branch.isQueue
+                ? "queue \(branch.to)" : "exchange \(branch.to) (\(topology.exchange(branch.to)?.type ?? "missing"))"
+            let mark = Self.mark(isTaken: branch.isTaken, isUnknown: isUnknown)
+            let connector = isLast ? "└─" : "├─"
+            let label = branch.label.isEmpty ? "" : branch.label + " "
+            lines.append(("\(mark.text) \(indent)\(connector) \(label)→ \(target)", mark.role))
+            if branch.isTaken, !branch.isQueue, indent.count < Self.maxIndentColumns {
                 addBranches(
-                    of: way.to, indent: indent + (isLast ? "   " : "│  "), topology, route, steps, &seen, &lines)
+                    of: branch.to, indent: indent + (isLast ? "   " : "│  "), topology, route, steps, &visitedExchanges,
+                    &lines)
             }
         }
     }

@@ -21,9 +21,10 @@ struct ShownBody: Sendable {
 
     /// The beginning of the body, on one line.
     func preview(width: Int) -> String {
-        let start = bytes.prefix(max(0, width) * 4)
-        guard let text = Self.text(start, isCut: isCut || start.count < bytes.count) else {
-            return BodyFormat.hex(start.prefix(max(0, width) / 3 + 1), " ")
+        // A character takes at most four bytes in UTF-8, and a byte takes three columns in hex.
+        let firstBytes = bytes.prefix(max(0, width) * 4)
+        guard let text = Self.text(firstBytes, isCut: isCut || firstBytes.count < bytes.count) else {
+            return BodyFormat.hex(firstBytes.prefix(max(0, width) / 3 + 1), " ")
         }
         return text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
     }
@@ -33,7 +34,11 @@ struct ShownBody: Sendable {
         // valid UTF-8, but contain such characters.
         guard !bytes.contains(where: { $0 < UInt8(ascii: "\t") }) else { return nil }
         // A truncated body may end with up to three bytes of an incomplete character.
-        return (0...(isCut ? 3 : 0)).lazy.compactMap { String(validating: bytes.dropLast($0), as: UTF8.self) }.first
+        let maxIncompleteBytes = isCut ? 3 : 0
+        for droppedCount in 0...maxIncompleteBytes {
+            if let text = String(validating: bytes.dropLast(droppedCount), as: UTF8.self) { return text }
+        }
+        return nil
     }
 }
 
@@ -68,15 +73,18 @@ enum BodyFormat: String, CaseIterable, Sendable {
         let bytes = Array(line.utf8)
         let quote = UInt8(ascii: "\"")
         let backslash = UInt8(ascii: "\\")
-        let start = bytes.prefix { $0 == UInt8(ascii: " ") }.count
-        var end = start
-        if bytes.dropFirst(start).first == quote {
-            end += 1
-            while end < bytes.count, bytes[end] != quote { end += bytes[end] == backslash ? 2 : 1 }
+        let indentEnd = bytes.prefix { $0 == UInt8(ascii: " ") }.count
+        var closingQuote = indentEnd
+        if bytes.dropFirst(indentEnd).first == quote {
+            closingQuote += 1
+            while closingQuote < bytes.count, bytes[closingQuote] != quote {
+                closingQuote += bytes[closingQuote] == backslash ? 2 : 1
+            }
         }
-        let hasKey = end > start && bytes.dropFirst(end + 1).first == UInt8(ascii: ":")
-        let value = bytes.dropFirst(hasKey ? end + 3 : start)
-        let comma = value.last == UInt8(ascii: ",") ? 1 : 0
+        let hasKey = closingQuote > indentEnd && bytes.dropFirst(closingQuote + 1).first == UInt8(ascii: ":")
+        // After a key, skip its closing quote, the colon and the space.
+        let value = bytes.dropFirst(hasKey ? closingQuote + 3 : indentEnd)
+        let commaLength = value.last == UInt8(ascii: ",") ? 1 : 0
         let role: ThemeRole =
             switch value.first {
             case quote?: .text
@@ -84,13 +92,15 @@ enum BodyFormat: String, CaseIterable, Sendable {
             default: .confirm
             }
         return [
-            (bytes[..<value.startIndex], ThemeRole.publish), (value.dropLast(comma), role), (value.suffix(comma), .dim),
+            (bytes[..<value.startIndex], ThemeRole.publish), (value.dropLast(commaLength), role),
+            (value.suffix(commaLength), .dim),
         ]
         .map { (String(decoding: $0, as: UTF8.self), $1) }
     }
 
     /// Each line has the offset, the bytes in hex, and the same bytes as ASCII characters.
     private static func hexLines(_ body: [UInt8], width: Int) -> [[Phrase]] {
+        // A byte takes three columns in hex and one as a character. The offset and the gaps take seven more.
         let bytesPerLine = [32, 16, 8].first { 7 + 4 * $0 <= width } ?? 4
         return stride(from: 0, to: body.count, by: bytesPerLine).map { start in
             let bytes = body[start..<min(start + bytesPerLine, body.count)]

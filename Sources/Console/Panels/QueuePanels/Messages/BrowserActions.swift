@@ -48,11 +48,11 @@ extension Action {
         group: .list, needsSelection: true,
         run: { state in
             guard let log = state.feed?.log else { return [] }
-            let all = Grouping.all(for: log.rows.lazy.map(\.message))
+            let groupings = Grouping.all(for: log.rows.lazy.map(\.message))
             let menu = ChoiceMenu(
-                title: "Group by", verb: "group", key: "Z", choices: all.map { (" ", $0.title) },
-                cursor: all.firstIndex(of: log.grouping) ?? 0
-            ) { place, _ in [MessagesPanel.change { $0.feed?.log.setGrouping(all[place]) }] }
+                title: "Group by", verb: "group", key: "Z", choices: groupings.map { (" ", $0.title) },
+                cursor: groupings.firstIndex(of: log.grouping) ?? 0
+            ) { index, _ in [MessagesPanel.change { $0.feed?.log.setGrouping(groupings[index]) }] }
             return [.dialog(menu)]
         })
 
@@ -139,8 +139,9 @@ package struct MessageChoice: Sendable {
 extension MessageFeed {
     /// The selected message, or its whole group while the groups have the focus.
     fileprivate var selectedEntries: [MessageLog.Entry] {
-        guard let selected = log.selected else { return [] }
-        return isInGroups && openAt == nil ? log.rows.filter { $0.group == selected.group } : [selected]
+        guard let selectedEntry = log.selected else { return [] }
+        let selectsGroup = isInGroups && openAt == nil
+        return selectsGroup ? log.rows.filter { $0.group == selectedEntry.group } : [selectedEntry]
     }
 
     /// Actions apply to the open message, or else to the marked messages, or else to the selection.
@@ -149,18 +150,19 @@ extension MessageFeed {
     }
 
     package var choice: MessageChoice {
-        let chosen = chosen
-        let groups = Set(chosen.map(\.group))
-        let kind = groups.count == 1 ? TextWidth.cutEnd(chosen[0].group.prefix(500), 120) : "\(groups.count) groups"
-        let count =
-            switch chosen.count {
-            case 1 where file == nil: "Message \((chosen[0].number + 1).grouped)"
-            case 1: "Line \(chosen[0].message.offset ?? 0)"
-            default: Figures.messages(chosen.count)
+        let entries = chosen
+        let groups = Set(entries.map(\.group))
+        let groupText =
+            groups.count == 1 ? TextWidth.cutEnd(entries[0].group.prefix(500), 120) : "\(groups.count) groups"
+        let countText =
+            switch entries.count {
+            case 1 where file == nil: "Message \((entries[0].number + 1).grouped)"
+            case 1: "Line \(entries[0].message.offset ?? 0)"
+            default: Figures.messages(entries.count)
             }
         return MessageChoice(
-            messages: chosen.map(\.message), from: order.target, holder: isHolding ? ticket : nil,
-            words: "\(count): \(kind).", file: file)
+            messages: entries.map(\.message), from: order.target, holder: isHolding ? ticket : nil,
+            words: "\(countText): \(groupText).", file: file)
     }
 }
 
@@ -211,15 +213,15 @@ extension Form {
     )
         -> Form
     {
-        let most = HoldStatus.maxMessages
-        let limit = Field.suggestion(.maxCount, "\(hasConsumers ? suggestedCountWithConsumers : most)")
-            .hint("Up to \(most.grouped) messages, and \(HoldStatus.maxBytes >> 20) MiB.")
+        let maxCount = HoldStatus.maxMessages
+        let countField = Field.suggestion(.maxCount, "\(hasConsumers ? suggestedCountWithConsumers : maxCount)")
+            .hint("Up to \(maxCount.grouped) messages, and \(HoldStatus.maxBytes >> 20) MiB.")
         return Form(
-            "Look at the messages of \(queue.name)", verb: "Read", fields: [limit] + safetyField(copies), at: now
+            "Look at the messages of \(queue.name)", verb: "Read", fields: [countField] + safetyField(copies), at: now
         ) {
             fields throws(Problem) in
-            guard let count = Int(fields[.maxCount].text), (1...most).contains(count) else {
-                throw Problem(.maxCount, "enter a count from 1 to \(most.grouped)")
+            guard let count = Int(fields[.maxCount].text), (1...maxCount).contains(count) else {
+                throw Problem(.maxCount, "enter a count from 1 to \(maxCount.grouped)")
             }
             return .browse(.look(at: queue, count: count, safetyCopies: safetyCopies(copies, fields)), ticket)
                 .withPreview
@@ -233,12 +235,12 @@ extension Mutation {
 
     /// Reads the first messages of a queue and holds them unacked, either to browse them or, if `sendBack` is given, to
     /// send them back to their origin. The mutation keeps running until the held messages are back in their queue.
-    package static func browse(_ look: MoveOrder, _ ticket: Ticket, for sendBack: MoveOrder? = nil) -> Mutation {
-        let reading = ReadOrder.queue(look.from, count: look.count, safetyCopies: look.safetyCopies)
+    package static func browse(_ lookOrder: MoveOrder, _ ticket: Ticket, for sendBack: MoveOrder? = nil) -> Mutation {
+        let reading = ReadOrder.queue(lookOrder.from, count: lookOrder.count, safetyCopies: lookOrder.safetyCopies)
         return Mutation(
-            words: Words(verb: "read", inProgress: "Reading", queue: look.from.name),
-            target: look.from, changes: [.move(look)], logged: ["count": .integer(look.count)],
-            request: Reading(ticket: ticket, order: sendBack ?? look),
+            words: Words(verb: "read", inProgress: "Reading", queue: lookOrder.from.name),
+            target: lookOrder.from, changes: [.move(lookOrder)], logged: ["count": .integer(lookOrder.count)],
+            request: Reading(ticket: ticket, order: sendBack ?? lookOrder),
             readBlastRadius: { endpoint, effects throws(EndpointError) in
                 guard let sendBack else { return BlastRadius { _ in [holdingSummary] + effects.planDetails } }
                 let plan = try await MovePlan.read(sendBack, at: endpoint)
@@ -269,21 +271,22 @@ extension Mutation {
                     throw .notBegun("the move", reason: obstacle)
                 }
                 return try await context.worker(MessageFeedWorker.self)
-                    .browse(look, ticket, mayUseManagement: sendBack == nil, at: context.endpoint)
+                    .browse(lookOrder, ticket, mayUseManagement: sendBack == nil, at: context.endpoint)
             },
             usesAMQP: true,
             didEnd: { state, result in
                 guard state.feed?.ticket == ticket else { return [] }
                 let effects = MessagesPanel.fail(after: result)
-                let moved = state.feed?.sendBack?.result
+                let moveResult = state.feed?.sendBack?.result
                 if let risk = try? result.get().atRisk.first {
-                    return effects
-                        + (moved.map { [.status(StatusMessage(outcome: .warning, text: "\($0.text); \(risk.clause)"))] }
-                            ?? [])
+                    guard let moveResult else { return effects }
+                    return effects + [
+                        .status(StatusMessage(outcome: .warning, text: "\(moveResult.text); \(risk.clause)"))
+                    ]
                 }
                 // Show the result of the move, if there was one. Otherwise clear the status line in the Messages panel,
                 // which itself shows how the reading ended.
-                return effects + (moved != nil || state.panel == .messages ? [.status(moved)] : [])
+                return effects + (moveResult != nil || state.panel == .messages ? [.status(moveResult)] : [])
             })
     }
 

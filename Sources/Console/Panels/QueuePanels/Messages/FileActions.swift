@@ -80,15 +80,17 @@ extension PanelContext {
 extension MessagesPanel {
     /// The reminder that some messages exist only in a file. It stays on the screen until they are all restored.
     package static func reminder(_ state: any PanelContext) -> String? {
-        guard let files = state[Self.self].onlyInFiles, let first = files.first else { return nil }
+        guard let files = state[Self.self].onlyInFiles, let firstFile = files.first else { return nil }
         let count = files.map(\.count).saturatedSum
-        let place = files.count == 1 ? URL(filePath: first.path).lastPathComponent : "\(files.count) files"
+        let location = files.count == 1 ? URL(filePath: firstFile.path).lastPathComponent : "\(files.count) files"
         let key =
-            state.panel == .messages && state.feed?.file == first.path
+            state.panel == .messages && state.feed?.file == firstFile.path
             ? state.keyName(of: .restoreAll) : "\(state.keyName(opening: .queues)) \(state.keyName(of: .copies))"
-        let lead = "\(Figures.messages(count)) \(count == 1 ? "exists" : "exist") only in "
+        let leadingText = "\(Figures.messages(count)) \(count == 1 ? "exists" : "exist") only in "
         let hint = "  \(key) restores"
-        return lead + TextWidth.cutMiddle(place, max(12, state.panelSize.columns - 6 - lead.count - hint.count)) + hint
+        return leadingText
+            + TextWidth.cutMiddle(location, max(12, state.panelSize.columns - 6 - leadingText.count - hint.count))
+            + hint
     }
 }
 
@@ -132,22 +134,20 @@ extension Mutation {
     /// Moves the held messages and then the rest of their queue to a file, and opens that file.
     fileprivate static func take(_ feed: MessageFeed, to copy: QueueCopy) -> Mutation {
         let queue = copy.queue
-        let held = feed.log.all.map(\.message)
-        var whole = MoveOrder(from: queue, to: .file(copy.path))
-        whole.safetyCopies = copy.directory
-        let order = whole.listing(held, waiting: feed.hold?.waiting ?? 0)
+        let heldMessages = feed.log.all.map(\.message)
+        var wholeQueueOrder = MoveOrder(from: queue, to: .file(copy.path))
+        wholeQueueOrder.safetyCopies = copy.directory
+        let order = wholeQueueOrder.listing(heldMessages, waiting: feed.hold?.waiting ?? 0)
         // Estimate the file's size. A body may grow by a third as Base64, and a header takes about three times its size
         // as JSON.
-        let heldBytes = held.reduce(0) { $0 + $1.size * 4 / 3 + $1.header.count * 3 }
-        let bytesEach = heldBytes / max(1, held.count) + QueueCopy.lineOverheadBytes
+        let heldBytes = heldMessages.reduce(0) { $0 + $1.size * 4 / 3 + $1.header.count * 3 }
+        let bytesEach = heldBytes / max(1, heldMessages.count) + QueueCopy.lineOverheadBytes
 
         @Sendable func check(_ endpoint: any Inspecting) async throws(EndpointError) -> (needed: Int, free: Int) {
-            let found = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
+            let queueInfo = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
             // Do not count the browser's own consumers, which the statistics may still list.
-            guard
-                let consumers = found.consumerDetails?.count(where: { !$0.consumerTag.hasPrefix(HoldStatus.tagPrefix) })
-                    ?? found.consumers
-            else {
+            let otherConsumers = queueInfo.consumerDetails?.count { !$0.consumerTag.hasPrefix(HoldStatus.tagPrefix) }
+            guard let consumers = otherConsumers ?? queueInfo.consumers else {
                 throw .notBegun("the removal", reason: "the broker does not report whether the queue has consumers")
             }
             guard consumers == 0 else {
@@ -157,14 +157,15 @@ extension Mutation {
                         "\(queue.name) has \(consumers.counting("consumer")); stop \(consumers == 1 ? "it" : "them") first"
                 )
             }
-            let needed = max(order.count * bytesEach, (found.messageBytes ?? 0) / 3 &* 4)
+            let base64Bytes = (queueInfo.messageBytes ?? 0) / 3 &* 4
+            let neededBytes = max(order.count * bytesEach, base64Bytes)
             FileManager.default.createPrivateDirectory(copy.directory)
             let disk = try? FileManager.default.attributesOfFileSystem(forPath: copy.directory)
-            guard let free = (disk?[.systemFreeSize] as? NSNumber)?.intValue, free > needed else {
+            guard let freeBytes = (disk?[.systemFreeSize] as? NSNumber)?.intValue, freeBytes > neededBytes else {
                 throw .notBegun(
-                    "the removal", reason: "\(copy.directory) needs about \(Figures.bytes(needed)) of free space")
+                    "the removal", reason: "\(copy.directory) needs about \(Figures.bytes(neededBytes)) of free space")
             }
-            return (needed, free)
+            return (neededBytes, freeBytes)
         }
 
         let move = Mutation.move(order, heldBy: feed.ticket)
@@ -172,11 +173,13 @@ extension Mutation {
             words: Words(verb: "empty", inProgress: "Emptying", queue: queue.name, button: "Remove"),
             target: queue, changes: move.changes, logged: move.logged, request: order,
             readBlastRadius: { endpoint, _ throws(EndpointError) in
-                let (needed, free) = try await check(endpoint)
+                let space = try await check(endpoint)
+                let neededText = Figures.bytes(space.needed)
+                let freeText = Figures.bytes(space.free)
                 return BlastRadius(needsTypedName: true) { _ in
                     [
                         "Remove all \(Figures.messages(order.count)) from the queue? They will exist only in a file until you restore them.",
-                        "The file needs about \(Figures.bytes(needed)), and \(Figures.bytes(free)) is free: \(copy.path)",
+                        "The file needs about \(neededText), and \(freeText) is free: \(copy.path)",
                     ]
                 }
             }, refusal: move.refusal, willStart: move.willStart,
@@ -189,11 +192,11 @@ extension Mutation {
                 return try await move.perform(context)
             }, usesAMQP: true, job: .move,
             didEnd: { state, result in
-                let end = move.didEnd(state, result) + state.recountTaken
+                let effects = move.didEnd(state, result) + state.recountTaken
                 guard case .success(.moved(let tally, _)) = result, tally.moved > 0, state.panel == .messages else {
-                    return end
+                    return effects
                 }
-                return end + state.search(copy.path, from: queue, only: feed.log.filter)
+                return effects + state.search(copy.path, from: queue, only: feed.log.filter)
             })
     }
 
@@ -211,9 +214,9 @@ extension Mutation {
             let result = try await perform(context)
             guard case .moved(var tally, _) = result, tally.moved > 0 else { return result }
             do throws(MessageFileError) {
-                var taken = TakenFile(path: path)
-                taken?.restored.formUnion(IndexSet(tally.copiedOffsets))
-                try taken?.save()
+                var takenFile = TakenFile(path: path)
+                takenFile?.restored.formUnion(IndexSet(tally.copiedOffsets))
+                try takenFile?.save()
                 if let file {
                     let notes = try RestoreNotes(
                         file, reader: try MessageFileReader(path: path), order, on: context.endpoint.address)

@@ -12,7 +12,7 @@ struct JSONLayout {
 
     private var rest: ArraySlice<UInt8>
     /// The closing brackets of the open objects and arrays.
-    private var open: [Unicode.Scalar] = []
+    private var pendingClosers: [Unicode.Scalar] = []
     private var expected = Expected.value
     private var lines: [String] = []
     private var line = ""
@@ -26,7 +26,7 @@ struct JSONLayout {
             let isTruncatedToken = isCut && layout.rest.isEmpty
             guard isValid || isTruncatedToken else { return nil }
         }
-        return layout.open.isEmpty || isCut ? layout.lines + [layout.line] : nil
+        return layout.pendingClosers.isEmpty || isCut ? layout.lines + [layout.line] : nil
     }
 
     /// Skips white space, and returns the first byte of the next token.
@@ -39,14 +39,14 @@ struct JSONLayout {
     private mutating func read(_ next: Unicode.Scalar) -> Bool {
         switch (next, expected) {
         case ("{", .value), ("[", .value): begin(closedBy: next == "{" ? "}" : "]")
-        case (_, .commaOrEnd) where next == open.last:
-            open.removeLast()
+        case (_, .commaOrEnd) where next == pendingClosers.last:
+            pendingClosers.removeLast()
             breakLine()
             copy(1)
-        case (",", .commaOrEnd) where !open.isEmpty:
+        case (",", .commaOrEnd) where !pendingClosers.isEmpty:
             copy(1)
             breakLine()
-            expected = open.last == "}" ? .key : .value
+            expected = pendingClosers.last == "}" ? .key : .value
         case (":", .colon):
             copy(1)
             line += " "
@@ -68,7 +68,7 @@ struct JSONLayout {
             copy(1)
             expected = .commaOrEnd
         } else {
-            open.append(end)
+            pendingClosers.append(end)
             breakLine()
             expected = end == "}" ? .key : .value
         }
@@ -97,6 +97,6 @@ struct JSONLayout {
 
     private mutating func breakLine() {
         lines.append(line)
-        line = String(repeating: "  ", count: min(open.count, Self.deepestIndent))
+        line = String(repeating: "  ", count: min(pendingClosers.count, Self.deepestIndent))
     }
 }

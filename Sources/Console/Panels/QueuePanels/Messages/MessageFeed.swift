@@ -53,13 +53,13 @@ package struct MessageFeed: Sendable {
         self.ticket = ticket
         touchedAt = now
         // If the reading starts with older messages, the selection stays on the first one.
-        let follows =
+        let followsNewest =
             switch order {
             case .tail, .stream(_, .last), .stream(_, .next): true
             case .stream, .queue, .file: false
             }
-        let forgets = if case .queue = order { false } else { true }
-        log = MessageLog(follows: follows, forgets: forgets, filter: filter)
+        let forgetsOldest = if case .queue = order { false } else { true }
+        log = MessageLog(follows: followsNewest, forgets: forgetsOldest, filter: filter)
     }
 
     package var isActive: Bool { phase == .beginning || phase == .running }
@@ -80,8 +80,10 @@ package struct MessageFeed: Sendable {
     package mutating func receive(_ messages: [ReadMessage], _ status: TailStatus?) {
         phase = .running
         tail = status
-        guard let last = messages.last else { return }
-        if let first = offsets?.first ?? messages[0].offset, let latest = last.offset { offsets = (first, latest) }
+        guard let lastMessage = messages.last else { return }
+        if let firstOffset = offsets?.first ?? messages[0].offset, let latestOffset = lastMessage.offset {
+            offsets = (firstOffset, latestOffset)
+        }
         isAsking = false
         log.append(messages)
     }
@@ -153,17 +155,17 @@ extension MessageFeed {
 
     /// What the state means, and which key to press next.
     package func words(key: (Action) -> String) -> RowDescription {
-        let again =
+        let restartHint =
             isQueue
             ? "\(key(.readAgain)) reads them again."
             : "\(key(.readAgain)) \(isTail ? "starts a new tail" : "continues"), \(key(.changeReading)) changes it."
         switch (phase, order) {
         case (.beginning, _): return RowDescription(text: "Connecting over AMQP …", role: .dim)
         case (.failed(let reason), _):
-            return RowDescription(text: "\(reason.capitalizedFirst).", more: again, role: .critical)
+            return RowDescription(text: "\(reason.capitalizedFirst).", more: restartHint, role: .critical)
         case (.stopped, .queue):
             guard let withoutAMQP else {
-                return RowDescription(text: "The messages are back in their queue. \(again)", role: .dim)
+                return RowDescription(text: "The messages are back in their queue. \(restartHint)", role: .dim)
             }
             return RowDescription(
                 text: "Read via the management API and put back: headers may differ.",
@@ -185,11 +187,11 @@ extension MessageFeed {
                 text: "No consumer gets them until you press \(key(.back)) or are idle for two minutes.", role: .dim)
         case (.stopped, _):
             return RowDescription(
-                text: "Stopped\(isTail ? "; the temporary queue is deleted" : ""). \(again)", role: .dim)
+                text: "Stopped\(isTail ? "; the temporary queue is deleted" : ""). \(restartHint)", role: .dim)
         case (.running, .file):
-            let found = search?.isDone == true && log.rows.isEmpty ? "No message was found. " : ""
+            let noMatchNote = search?.isDone == true && log.rows.isEmpty ? "No message was found. " : ""
             return RowDescription(
-                text: "\(found)\(key(.moveMessages)) restores the chosen messages, \(key(.restoreAll)) "
+                text: "\(noMatchNote)\(key(.moveMessages)) restores the chosen messages, \(key(.restoreAll)) "
                     + (log.filter.isEmpty ? "all of them." : "all that match."), role: .dim)
         case (.running, _) where !log.hasRoom:
             let text = isTail ? "Paused: the broker drops new copies meanwhile." : "More is read as you move down."
@@ -206,17 +208,17 @@ extension MessageFeed {
             let text = "Unroutable messages count as routed while this tail runs: publishers do not get them back."
             return RowDescription(text: text, role: .warning)
         }
-        let count = tail?.plan.bindings.count ?? 0
-        let leftOut = tail?.plan.leftOut ?? 0
-        let onward = leftOut == 0 ? nil : "Messages that go only to other exchanges are not shown."
-        guard count > 0 else {
+        let bindingCount = tail?.plan.bindings.count ?? 0
+        let skippedBindingCount = tail?.plan.leftOut ?? 0
+        let skippedNote = skippedBindingCount == 0 ? nil : "Messages that go only to other exchanges are not shown."
+        guard bindingCount > 0 else {
             let cause = "No queue is bound\(order.key.isEmpty ? "" : " with this key"), so nothing is copied."
             return RowDescription(
-                text: "\(cause) \(changeKey) can add unroutable messages.", more: onward, role: .warning)
+                text: "\(cause) \(changeKey) can add unroutable messages.", more: skippedNote, role: .warning)
         }
-        let bindings = count.counting("binding")
+        let bindings = bindingCount.counting("binding")
         return RowDescription(
-            text: "Copies of the messages that reach a queue (\(bindings)). \(onward ?? "Routing is unchanged.")",
-            role: leftOut == 0 ? .dim : .warning)
+            text: "Copies of the messages that reach a queue (\(bindings)). \(skippedNote ?? "Routing is unchanged.")",
+            role: skippedBindingCount == 0 ? .dim : .warning)
     }
 }

@@ -65,9 +65,9 @@ final class MessageFeedWorker: Worker {
         var running: Running?
         var openTails = 0
         /// Readings with tickets up to this number must not begin any more.
-        var stopped = 0
+        var stoppedUpTo = 0
         /// The reading for which the console has requested another batch.
-        var asked: Ticket?
+        var batchRequestedFor: Ticket?
     }
 
     /// How often messages are passed on, and how many at once.
@@ -105,7 +105,7 @@ final class MessageFeedWorker: Worker {
         switch command {
         case .begin(let ticket, let stream, let start): read(.stream(stream, from: start), ticket)
         case .search(let ticket, let order): read(order, ticket)
-        case .more(let ticket): contents.withLock { $0.asked = ticket }
+        case .more(let ticket): contents.withLock { $0.batchRequestedFor = ticket }
         case .stop(let ticket): stop(upTo: ticket.number)
         case .findFirstOffset(let stream):
             Task { post([.news(.firstOffset(stream, await firstOffset(of: stream, at: endpoint)))]) }
@@ -118,21 +118,23 @@ final class MessageFeedWorker: Worker {
     func begin(_ order: ReadOrder, _ ticket: Ticket, at endpoint: any Inspecting) async throws(EndpointError) -> Bool {
         stop(upTo: ticket.number - 1)
         // Messages that were held must be back before their queue is read again.
-        if let earlier = contents.withLock({ $0.running }), earlier.ticket.number < ticket.number {
-            await earlier.task.value
+        if let previousReading = contents.withLock({ $0.running }), previousReading.ticket.number < ticket.number {
+            await previousReading.task.value
         }
         // Opening runs in a task so that a stop can cancel it. A tail may need seconds to create its bindings.
-        let opening = Task { () -> Result<any MessageSource, EndpointError> in
+        let openingTask = Task { () -> Result<any MessageSource, EndpointError> in
             do throws(EndpointError) { return .success(try await open(order, at: endpoint)) } catch {
                 return .failure(error)
             }
         }
-        contents.withLock { if ticket.number > $0.stopped { $0.opening = (ticket, opening) } else { opening.cancel() } }
-        let opened = await opening.value
-        if case .failure = opened, opening.isCancelled { return false }
-        let source = try opened.get()
+        contents.withLock {
+            if ticket.number > $0.stoppedUpTo { $0.opening = (ticket, openingTask) } else { openingTask.cancel() }
+        }
+        let openResult = await openingTask.value
+        if case .failure = openResult, openingTask.isCancelled { return false }
+        let source = try openResult.get()
         let isWanted = contents.withLock { contents in
-            guard ticket.number > contents.stopped else { return false }
+            guard ticket.number > contents.stoppedUpTo else { return false }
             if source.tail != nil { contents.openTails += 1 }
             contents.running = Running(ticket: ticket, source: source, task: Task { await run(source, ticket) })
             return true
@@ -143,25 +145,27 @@ final class MessageFeedWorker: Worker {
 
     /// Reads a queue, and returns once its messages have gone back to it.
     func browse(
-        _ look: MoveOrder, _ ticket: Ticket, mayUseManagement: Bool, at endpoint: PollingClient.Endpoint
+        _ lookOrder: MoveOrder, _ ticket: Ticket, mayUseManagement: Bool, at endpoint: PollingClient.Endpoint
     ) async throws(EndpointError) -> MutationResult {
-        let id = look.from
+        let id = lookOrder.from
         do throws(EndpointError) {
-            try await begin(.queue(id, count: look.count, safetyCopies: look.safetyCopies), ticket, at: endpoint)
+            try await begin(
+                .queue(id, count: lookOrder.count, safetyCopies: lookOrder.safetyCopies), ticket, at: endpoint)
         } catch .notBegun(let what, let reason) where mayUseManagement {
             // Fall back to the management API. It requeues the messages at once, and its JSON is too inexact for a
             // safety copy, so refuse if a safety copy is wanted and requeueing could lose messages.
-            let losses = try await MovePlan.read(look, at: endpoint).source?.losses(returning: .init(), heldSince: nil)
-            guard look.safetyCopies == nil || losses == [] else {
+            let losses = try await MovePlan.read(lookOrder, at: endpoint).source?.losses(
+                returning: .init(), heldSince: nil)
+            guard lookOrder.safetyCopies == nil || losses == [] else {
                 throw .notBegun(
                     what, reason: "\(reason); switch the safety copy off to browse via the management API")
             }
-            let fetched = try await endpoint.getMessages(
-                vhost: id.vhost, queue: id.name, count: min(look.count, Self.maxFetched), mode: .requeue,
+            let messages = try await endpoint.getMessages(
+                vhost: id.vhost, queue: id.name, count: min(lookOrder.count, Self.maxFetched), mode: .requeue,
                 truncate: ReadMessage.keptBytes)
             let now = Int(Date().timeIntervalSince1970 * 1_000)
-            post([.news(.fetched(ticket, fetched.map { ReadMessage($0, receivedAt: now) }, reason: reason))])
-            return .returned(fetched.count)
+            post([.news(.fetched(ticket, messages.map { ReadMessage($0, receivedAt: now) }, reason: reason))])
+            return .returned(messages.count)
         }
         let running = running(ticket)
         await running?.task.value
@@ -183,21 +187,23 @@ final class MessageFeedWorker: Worker {
 
     private func stop(upTo number: Int) {
         contents.withLock { contents in
-            contents.stopped = max(contents.stopped, number)
+            contents.stoppedUpTo = max(contents.stoppedUpTo, number)
             if let opening = contents.opening, opening.ticket.number <= number { opening.task.cancel() }
             if let running = contents.running, running.ticket.number <= number { running.task.cancel() }
         }
     }
 
     private func run(_ source: any MessageSource, _ ticket: Ticket) async {
-        var status = source.tail
+        var tailStatus = source.tail
         var hold: HoldStatus?
         var search: SearchStatus?
         let batch = source.hold == nil ? Self.batch : Self.queueBatch
-        post([.news(.arrived(ticket, [], status))])
+        post([.news(.arrived(ticket, [], tailStatus))])
         do throws(EndpointError) {
             while (try? await Task.sleep(for: Self.pace)) != nil {
-                let messages = try source.dequeue(atMost: contents.withLock { $0.asked == ticket } ? batch : 0)
+                // Dequeue even if no batch was requested, because that is how the source reports a failure.
+                let isBatchRequested = contents.withLock { $0.batchRequestedFor == ticket }
+                let messages = try source.dequeue(atMost: isBatchRequested ? batch : 0)
                 defer {
                     if let latest = source.hold, latest != hold {
                         hold = latest
@@ -208,10 +214,12 @@ final class MessageFeedWorker: Worker {
                         post([.news(.searched(ticket, latest))])
                     }
                 }
-                guard !messages.isEmpty || source.tail != status else { continue }
-                if !messages.isEmpty { contents.withLock { if $0.asked == ticket { $0.asked = nil } } }
-                status = source.tail
-                post([.news(.arrived(ticket, messages, status))])
+                guard !messages.isEmpty || source.tail != tailStatus else { continue }
+                if !messages.isEmpty {
+                    contents.withLock { if $0.batchRequestedFor == ticket { $0.batchRequestedFor = nil } }
+                }
+                tailStatus = source.tail
+                post([.news(.arrived(ticket, messages, tailStatus))])
             }
         } catch .unreachable(_, let reason, _) {
             post([.news(.ended(ticket, reason: reason.description))])
@@ -226,17 +234,17 @@ final class MessageFeedWorker: Worker {
 
     private func firstOffset(of stream: QueueID, at endpoint: any Inspecting) async -> Result<Int?, EndpointError> {
         var source: (any MessageSource)?
-        var found: Result<Int?, EndpointError> = .success(nil)
+        var result: Result<Int?, EndpointError> = .success(nil)
         do throws(EndpointError) {
             source = try await open(.stream(stream, from: .first), at: endpoint)
-            for _ in 0..<Self.firstMessageAttempts where found == .success(nil) {
+            for _ in 0..<Self.firstMessageAttempts where result == .success(nil) {
                 guard (try? await Task.sleep(for: Self.pace)) != nil else { break }
-                found = .success(try source?.dequeue(atMost: 1).first?.offset)
+                result = .success(try source?.dequeue(atMost: 1).first?.offset)
             }
         } catch {
-            found = .failure(error)
+            result = .failure(error)
         }
         await source?.close()
-        return found
+        return result
     }
 }

@@ -6,7 +6,7 @@ import WarrenTerminal
 /// The prompt for typing a message filter, shown in place of the footer. The list is updated after each key.
 struct MessageFilterPrompt: PanelDialog {
     /// The filter that Escape brings back.
-    private let before: MessageSelection
+    private let originalFilter: MessageSelection
     /// The marks when the prompt opened. They are kept here because a half-typed filter must not remove marks.
     private let marks: Set<Int>
     private var field: TextField
@@ -14,26 +14,26 @@ struct MessageFilterPrompt: PanelDialog {
     let hints: [KeyHint] = []
 
     init(_ log: MessageLog) {
-        before = log.filter
+        originalFilter = log.filter
         marks = log.marks
         field = TextField(text: log.filter.text)
     }
 
-    private var parsed: Result<MessageSelection, Form.Problem> {
+    private var parsedFilter: Result<MessageSelection, Form.Problem> {
         Result { () throws(Form.Problem) in try Form.selection(field.text, field: .selection) }
     }
 
     func handle(_ key: Key, _ state: any PanelContext) -> [PanelEffect] {
         switch key {
-        case .escape, .control("c"): return [.dialog(nil), show(before)]
+        case .escape, .control("c"): return [.dialog(nil), show(originalFilter)]
         case .enter:
-            guard let filter = try? parsed.get() else { return [] }
+            guard let filter = try? parsedFilter.get() else { return [] }
             // Only now search a stream or a file again from its start. Doing so after every key would be too slow.
-            return [.dialog(nil)] + state.filterMessages(filter, after: before)
+            return [.dialog(nil)] + state.filterMessages(filter, after: originalFilter)
         default:
-            var next = self
-            next.field.handle(key)
-            return [.dialog(next)] + ((try? next.parsed.get()).map { [show($0)] } ?? [])
+            var prompt = self
+            prompt.field.handle(key)
+            return [.dialog(prompt)] + ((try? prompt.parsedFilter.get()).map { [show($0)] } ?? [])
         }
     }
 
@@ -47,7 +47,9 @@ struct MessageFilterPrompt: PanelDialog {
         let row = canvas.size.rows - 1
         canvas.putPrompt("/", field, row: row)
         let words: Phrase =
-            if case .failure(let problem) = parsed { (problem.text, .critical) } else { (MessageSelection.hint, .dim) }
+            if case .failure(let problem) = parsedFilter { (problem.text, .critical) } else {
+                (MessageSelection.hint, .dim)
+            }
         let lines = TextWidth.wrap(words.text, canvas.size.columns - 2, limit: 3)
         for (row, line) in zip((row - lines.count)..., lines) {
             canvas.fill(Rect(column: 0, row: row, columns: canvas.size.columns, rows: 1), .text)

@@ -31,7 +31,7 @@ package struct MessageLog: Sendable {
 
     /// The messages that pass the filter, and the others; both oldest first.
     package private(set) var rows: [Entry] = []
-    private var hidden: [Entry] = []
+    private var hiddenEntries: [Entry] = []
     /// The groups of the listed messages, largest first.
     private(set) var groups: [Group] = []
     package private(set) var grouping = Grouping.cause
@@ -61,17 +61,17 @@ package struct MessageLog: Sendable {
     var groupCursor: Int? { selected.flatMap { entry in groups.firstIndex { $0.label == entry.group } } }
 
     /// All kept messages, oldest first, including those that the filter hides.
-    var all: [Entry] { (rows + hidden).sorted { $0.number < $1.number } }
+    var all: [Entry] { (rows + hiddenEntries).sorted { $0.number < $1.number } }
 
     /// How many messages are kept.
-    package var kept: Int { rows.count + hidden.count }
+    package var kept: Int { rows.count + hiddenEntries.count }
 
     /// Whether more messages fit without pushing the selected one out.
     package var hasRoom: Bool {
         guard forgets, !follows else { return true }
-        let ahead = rows.dropFirst(cursor)
-        guard ahead.count < Self.maxMessagesAhead else { return false }
-        return ahead.reduce(0) { $0 + $1.message.weight } < Self.maxBytesAhead
+        let rowsAhead = rows.dropFirst(cursor)
+        guard rowsAhead.count < Self.maxMessagesAhead else { return false }
+        return rowsAhead.reduce(0) { $0 + $1.message.weight } < Self.maxBytesAhead
     }
 
     package mutating func append(_ messages: [ReadMessage]) {
@@ -81,22 +81,24 @@ package struct MessageLog: Sendable {
                 group: grouping.label(of: message))
             received += 1
             weight += message.weight
-            if filter.matches(message) { rows.append(entry) } else { hidden.append(entry) }
+            if filter.matches(message) { rows.append(entry) } else { hiddenEntries.append(entry) }
         }
         if follows { cursor = max(0, rows.count - 1) }
-        hidden.removeFirst(forget(from: hidden[...]))
-        let forgotten = forget(from: rows.prefix(cursor))
-        rows.removeFirst(forgotten)
-        cursor -= forgotten
-        top = max(0, top - forgotten)
+        hiddenEntries.removeFirst(forget(from: hiddenEntries[...]))
+        let forgottenCount = forget(from: rows.prefix(cursor))
+        rows.removeFirst(forgottenCount)
+        cursor -= forgottenCount
+        top = max(0, top - forgottenCount)
         updateGroupsAndMarks()
     }
 
     /// Returns how many of the first entries must be removed to stay within the limits, and subtracts their weight.
     private mutating func forget(from entries: ArraySlice<Entry>) -> Int {
+        guard forgets else { return 0 }
         var count = 0
-        for entry in entries where forgets {
-            guard kept - count > Self.maxMessages || weight > Self.maxBytes else { break }
+        for entry in entries {
+            let isOverLimit = kept - count > Self.maxMessages || weight > Self.maxBytes
+            guard isOverLimit else { break }
             weight -= entry.message.weight
             count += 1
         }
@@ -105,11 +107,11 @@ package struct MessageLog: Sendable {
 
     /// Counts the groups, and drops the marks of messages that are not listed.
     private mutating func updateGroupsAndMarks() {
-        var found: [String: Group] = [:]
+        var groupsByLabel: [String: Group] = [:]
         for (row, entry) in rows.enumerated() {
-            found[entry.group, default: Group(label: entry.group, first: row)].count += 1
+            groupsByLabel[entry.group, default: Group(label: entry.group, first: row)].count += 1
         }
-        groups = found.values.sorted { ($1.count, $0.first) < ($0.count, $1.first) }
+        groups = groupsByLabel.values.sorted { $0.count == $1.count ? $0.first < $1.first : $0.count > $1.count }
         if !marks.isEmpty { marks.formIntersection(rows.map(\.number)) }
     }
 
@@ -121,14 +123,14 @@ package struct MessageLog: Sendable {
 
     /// Selects the first message of another group.
     mutating func moveGroup(by step: Int) {
-        guard let place = groupCursor else { return }
-        move(by: groups[max(0, min(place + step, groups.count - 1))].first - cursor)
+        guard let groupIndex = groupCursor else { return }
+        move(by: groups[max(0, min(groupIndex + step, groups.count - 1))].first - cursor)
     }
 
     /// Selects the first message of the largest group, unless the selected message is in that group.
     mutating func selectLargestGroup() {
         follows = false
-        if let place = groupCursor, place > 0 { moveGroup(by: -place) }
+        if let groupIndex = groupCursor, groupIndex > 0 { moveGroup(by: -groupIndex) }
     }
 
     /// Marks some listed messages; if all of them are marked, removes their marks.
@@ -157,17 +159,23 @@ package struct MessageLog: Sendable {
 
     /// Drops the messages that have left their queue.
     package mutating func remove(tags: Set<UInt64>) {
-        rearrange { $0.message.tag.map(tags.contains) == true ? nil : $0 }
+        rearrange { entry in
+            guard let tag = entry.message.tag, tags.contains(tag) else { return entry }
+            return nil
+        }
     }
 
     /// Rebuilds the list from the kept messages. The selection moves to the nearest one that is listed.
     private mutating func rearrange(_ change: (Entry) -> Entry?) {
-        let all = all.compactMap(change)
-        let number = selected?.number ?? 0
+        let entries = all.compactMap(change)
+        let selectedNumber = selected?.number ?? 0
         rows = []
-        hidden = []
-        for entry in all { if filter.matches(entry.message) { rows.append(entry) } else { hidden.append(entry) } }
-        cursor = (follows ? nil : rows.firstIndex { $0.number >= number }) ?? max(0, rows.count - 1)
+        hiddenEntries = []
+        for entry in entries {
+            if filter.matches(entry.message) { rows.append(entry) } else { hiddenEntries.append(entry) }
+        }
+        let lastRow = max(0, rows.count - 1)
+        cursor = follows ? lastRow : rows.firstIndex { $0.number >= selectedNumber } ?? lastRow
         updateGroupsAndMarks()
     }
 }

@@ -28,24 +28,24 @@ package struct MessagePage: Sendable {
     let format: BodyFormat
     package private(set) var lines: [[Phrase]] = []
 
-    init(_ message: ReadMessage, _ source: Source, clock local: LocalClock) {
+    init(_ message: ReadMessage, _ source: Source, clock localClock: LocalClock) {
         let body = ShownBody(message)
         let formats = BodyFormat.fitting(body)
         self.source = source
         self.formats = formats
         format = formats.first { $0 == source.format } ?? formats[0]
-        func clock(_ seconds: Int) -> String { local.dayAndTime(Double(seconds)) }
+        func clock(_ seconds: Int) -> String { localClock.dayAndTime(Double(seconds)) }
         addPath(of: message, clock: clock)
         // The path already explains the broker's dead-letter headers, so they come last.
-        let all = message.headerFields.prefix(Self.maxHeaders + 1)
-        let isOfDeath = { (field: ReadMessage.Field) in
+        let headers = message.headerFields.prefix(Self.maxHeaders + 1)
+        let isDeathHeader = { (field: ReadMessage.Field) in
             ReadMessage.isDeathHeader(String(field.name.prefix { $0 != "[" }))
         }
-        add("HEADERS", all.prefix(Self.maxHeaders).filter { !isOfDeath($0) }, hasTypes: true, clock: clock)
-        if all.count > Self.maxHeaders { add([("… more headers are not shown", .warning)]) }
+        add("HEADERS", headers.prefix(Self.maxHeaders).filter { !isDeathHeader($0) }, hasTypes: true, clock: clock)
+        if headers.count > Self.maxHeaders { add([("… more headers are not shown", .warning)]) }
         addBody(body, size: message.size)
         add("PROPERTIES", message.propertyFields, hasTypes: false, clock: clock)
-        add("THE BROKER'S HEADERS", all.prefix(Self.maxHeaders).filter(isOfDeath), hasTypes: true, clock: clock)
+        add("THE BROKER'S HEADERS", headers.prefix(Self.maxHeaders).filter(isDeathHeader), hasTypes: true, clock: clock)
     }
 
     /// Adds where the message was published, and each queue from which it was dead-lettered.
@@ -85,13 +85,13 @@ package struct MessagePage: Sendable {
         lines += [[], [(title, .header)]]
         let labelWidth = min(fields.widest(\.name), source.width / 2)
         for field in fields {
-            let all = field.value.words.split(whereSeparator: \.isNewline)
-            guard all.count < 2 else {
+            let valueLines = field.value.words.split(whereSeparator: \.isNewline)
+            if valueLines.count > 1 {
                 add([(field.name, .dim)])
-                for line in all.prefix(Self.maxValueLines) {
+                for line in valueLines.prefix(Self.maxValueLines) {
                     add([("  " + Self.cut(line.replacing("\t", with: "    ")), .text)], indent: 6, isProse: false)
                 }
-                if all.count > Self.maxValueLines { add([("  … more lines are not shown", .warning)]) }
+                if valueLines.count > Self.maxValueLines { add([("  … more lines are not shown", .warning)]) }
                 continue
             }
             let time = field.name.hasSuffix("time") || field.value.typeName == "timestamp" ? field.value.seconds : nil
@@ -110,9 +110,9 @@ package struct MessagePage: Sendable {
 
     private mutating func addBody(_ body: ShownBody, size: Int) {
         let names = formats.map { $0 == format ? "[\($0.rawValue)]" : $0.rawValue }.joined(separator: " ")
-        let packed = body.encoding.map { ", \($0), unpacked" } ?? ""
+        let encodingNote = body.encoding.map { ", \($0), unpacked" } ?? ""
         lines.append([])
-        add([("BODY  \(names)", .header), ("  \(size.counting("byte"))\(packed)", .dim)])
+        add([("BODY  \(names)", .header), ("  \(size.counting("byte"))\(encodingNote)", .dim)])
         for line in format.lines(body, width: source.width) { add(line, isProse: false) }
         if body.isCut { add([("… only the first \(body.bytes.count.grouped) bytes are shown", .warning)]) }
     }
@@ -124,6 +124,7 @@ package struct MessagePage: Sendable {
         var columns = 0
         for (text, role) in phrases {
             var part = ""
+            // Start a new line if the phrase does not fit on this line, but does fit on the next.
             if isProse, columns > indent, columns + TextWidth.of(text) > source.width,
                 indent + TextWidth.of(text) <= source.width
             {

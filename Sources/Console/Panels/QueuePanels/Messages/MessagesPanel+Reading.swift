@@ -15,8 +15,8 @@ extension PanelContext {
     /// Replaces the reading and opens the Messages panel. The filter is kept if the same object is read again.
     func showReading(_ order: ReadOrder, _ ticket: Ticket) -> [PanelEffect] {
         let filter = feed?.order.target == order.target ? feed?.log.filter : nil
-        let next = MessageFeed(order, ticket, filter: filter ?? MessageSelection(), at: now)
-        return [MessagesPanel.change { $0.feed = next }, .show(.messages)]
+        let newFeed = MessageFeed(order, ticket, filter: filter ?? MessageSelection(), at: now)
+        return [MessagesPanel.change { $0.feed = newFeed }, .show(.messages)]
     }
 
     /// Begins a tail, after a confirmation if it changes routing.
@@ -39,16 +39,17 @@ extension PanelContext {
 
     /// Starts an ended reading again: a new tail, a queue from its front, or a stream after the latest message.
     func readAgain() -> [PanelEffect] {
-        guard let old = feed else { return [] }
-        switch old.order {
+        guard let oldFeed = feed else { return [] }
+        switch oldFeed.order {
         case .tail(let order): return tail(order)
         case .queue(let id, _, _): return askToBrowse(id)
-        case .file(let path, let id, _): return search(path, from: id, only: old.log.filter)
+        case .file(let path, let id, _): return search(path, from: id, only: oldFeed.log.filter)
         case .stream(let id, let start):
-            return read(id, from: old.offsets.map { .offset(min($0.latest, .max - 1) + 1) } ?? start) + [
-                MessagesPanel.change { own in
-                    own.feed?.log = old.log
-                    own.feed?.offsets = old.offsets
+            let nextOffset = oldFeed.offsets.map { min($0.latest, .max - 1) + 1 }
+            return read(id, from: nextOffset.map(StreamStart.offset) ?? start) + [
+                MessagesPanel.change { panel in
+                    panel.feed?.log = oldFeed.log
+                    panel.feed?.offsets = oldFeed.offsets
                 }
             ]
         }
@@ -56,13 +57,14 @@ extension PanelContext {
 
     /// Filters the messages. If older messages of a stream were already discarded, the stream is read again from the
     /// first offset received, because they may match.
-    func filterMessages(_ filter: MessageSelection, after before: MessageSelection? = nil) -> [PanelEffect] {
-        guard let old = feed, filter != before ?? old.log.filter else { return [] }
-        if let path = old.file { return search(path, from: old.order.target, only: filter) }
-        let set = MessagesPanel.change { $0.feed?.log.setFilter(filter) }
-        guard case .stream(let id, _) = old.order, let first = old.offsets?.first, old.log.kept < old.log.received
-        else { return [set] }
-        return [set, MessagesPanel.update { _, state in state.read(id, from: .offset(first)) }]
+    func filterMessages(_ filter: MessageSelection, after previousFilter: MessageSelection? = nil) -> [PanelEffect] {
+        guard let oldFeed = feed, filter != (previousFilter ?? oldFeed.log.filter) else { return [] }
+        if let path = oldFeed.file { return search(path, from: oldFeed.order.target, only: filter) }
+        let applyFilter = MessagesPanel.change { $0.feed?.log.setFilter(filter) }
+        guard case .stream(let id, _) = oldFeed.order, let firstOffset = oldFeed.offsets?.first,
+            oldFeed.log.kept < oldFeed.log.received
+        else { return [applyFilter] }
+        return [applyFilter, MessagesPanel.update { _, state in state.read(id, from: .offset(firstOffset)) }]
     }
 }
 
@@ -73,10 +75,10 @@ extension MessageFeed {
     {
         { _ in
             [
-                MessagesPanel.change { own in
-                    guard var feed = own.feed else { return }
+                MessagesPanel.change { panel in
+                    guard var feed = panel.feed else { return }
                     change(&feed)
-                    own.feed = feed
+                    panel.feed = feed
                 }
             ]
         }
@@ -103,10 +105,10 @@ extension MessagesPanel {
             feed?.withoutAMQP = reason
             feed?.phase = .stopped
         case .ended(let ticket, let reason):
-            guard let ended = feed, ended.ticket == ticket, ended.isActive else { break }
+            guard let endedFeed = feed, endedFeed.ticket == ticket, endedFeed.isActive else { break }
             feed?.phase = .failed(reason)
             guard state.panel != .messages else { break }
-            return [.refuse("\(ended.isQueue ? "Reading " : "The ")\(ended.title) ended: \(reason)")]
+            return [.refuse("\(endedFeed.isQueue ? "Reading " : "The ")\(endedFeed.title) ended: \(reason)")]
         case .firstOffset(let stream, let result):
             let now = state.now
             return [
@@ -140,10 +142,10 @@ extension MessagesPanel {
             onlyInFiles = []
             return [.request(CountTaken(folder: folder))] + afterEvent(state)
         }
-        guard var updated = feed else { return [] }
+        guard var updatedFeed = feed else { return [] }
         // Held messages are put back after an idle time. Key presses count as activity while the messages are in use,
         // and so does a running move.
-        let isInUse = state.panel == .messages || updated.sendBack != nil
+        let isInUse = state.panel == .messages || updatedFeed.sendBack != nil
         let lastActiveAt: Duration =
             if state[QueuesPanel.self].move != nil {
                 state.now
@@ -152,38 +154,41 @@ extension MessagesPanel {
             } else {
                 .zero
             }
-        updated.touchedAt = max(updated.touchedAt, lastActiveAt)
-        if updated.isHolding, state.now - updated.touchedAt >= MessageFeed.idleTime { return state.stopReading() }
-        defer { feed = updated }
+        updatedFeed.touchedAt = max(updatedFeed.touchedAt, lastActiveAt)
+        if updatedFeed.isHolding, state.now - updatedFeed.touchedAt >= MessageFeed.idleTime {
+            return state.stopReading()
+        }
+        defer { feed = updatedFeed }
         if state.panel == .messages {
             let layout = state.messagesLayout
-            if layout.groups == nil { updated.isInGroups = false }
-            updated.log.top = layout.top(of: updated.log)
-            if updated.openAt != nil || layout.preview != nil {
-                updated.updatePage(
-                    width: layout.pageWidth(isOpen: updated.openAt != nil, in: state.panelSize), clock: state.clock)
+            if layout.groups == nil { updatedFeed.isInGroups = false }
+            updatedFeed.log.top = layout.top(of: updatedFeed.log)
+            if updatedFeed.openAt != nil || layout.preview != nil {
+                updatedFeed.updatePage(
+                    width: layout.pageWidth(isOpen: updatedFeed.openAt != nil, in: state.panelSize), clock: state.clock)
             }
-            let last = max(0, (updated.page?.lines.count ?? 0) - layout.page.count)
-            updated.openAt = updated.openAt.map { max(0, min($0, last)) }
+            let maxScrollPosition = max(0, (updatedFeed.page?.lines.count ?? 0) - layout.page.count)
+            updatedFeed.openAt = updatedFeed.openAt.map { max(0, min($0, maxScrollPosition)) }
         }
-        let needsMore = updated.phase == .running && !updated.isAsking && updated.log.hasRoom
-        if needsMore { updated.isAsking = true }
-        return (needsMore ? [.read(.more(updated.ticket))] : []) + updated.advanceSendBack(state)
+        let needsMore = updatedFeed.phase == .running && !updatedFeed.isAsking && updatedFeed.log.hasRoom
+        if needsMore { updatedFeed.isAsking = true }
+        return (needsMore ? [.read(.more(updatedFeed.ticket))] : []) + updatedFeed.advanceSendBack(state)
     }
 
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
         let leave: [PanelEffect] = [.status(nil), .show(state.lastPanel ?? .exchanges)]
         guard feed != nil else { return action == .back ? leave : nil }
         let layout = state.messagesLayout
+        // Only a tail and a stream keep receiving new messages.
+        let canFollow = feed?.isQueue == false && feed?.file == nil
         if let step = action.step {
             if let line = feed?.openAt {
                 feed?.openAt = line + step.lines(height: layout.page.count)
             } else if feed?.isInGroups == true {
                 feed?.log.moveGroup(by: step.lines(height: layout.groups?.rows ?? 0))
             } else {
-                let follows = step == .last && feed?.isQueue == false && feed?.file == nil
                 feed?.log.move(by: step.lines(height: layout.rows.count))
-                feed?.log.follows = follows
+                feed?.log.follows = step == .last && canFollow
             }
             return []
         }
@@ -196,7 +201,7 @@ extension MessagesPanel {
         case .back where feed?.log.filter.isEmpty == false: return state.filterMessages(MessageSelection())
         case .back: return state.stopReading() + leave
         case .pause
-        where feed?.isQueue == false && feed?.file == nil && !state.isMessageOpen && !state.showsPast
+        where canFollow && !state.isMessageOpen && !state.showsPast
             && !state.monitor.isPaused:
             feed?.log.follows.toggle()
         default: return nil

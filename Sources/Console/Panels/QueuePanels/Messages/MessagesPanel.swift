@@ -32,11 +32,11 @@ package struct MessagesPanel: BackgroundPanel {
         // While a move is running, the stop key applies to the move.
         if feed.isQueue, state[QueuesPanel.self].move != nil { return nil }
         let name = feed.order.target.name
-        let stop = state.keyName(of: .stopMove)
+        let stopKey = state.keyName(of: .stopMove)
         let line =
             feed.isQueue
-            ? "holding \((feed.hold?.held ?? 0).grouped) of \(name)  :messages shows them  \(stop) puts them back"
-            : "\(feed.isTail ? "tail of" : "stream") \(name): \(feed.log.received.grouped) received  :messages shows it  \(stop) stops it"
+            ? "holding \((feed.hold?.held ?? 0).grouped) of \(name)  :messages shows them  \(stopKey) puts them back"
+            : "\(feed.isTail ? "tail of" : "stream") \(name): \(feed.log.received.grouped) received  :messages shows it  \(stopKey) stops it"
         // Switching to another broker stops the reading, so that no tail stays bound and no messages stay held unseen.
         return Activity(line: state.panel == .messages ? nil : line, onSwitch: .stops, stop: state.stopReading())
     }
@@ -73,8 +73,8 @@ extension Action {
         description: "switch the body format: JSON, text, hex",
         group: .list, needsSelection: true, needs: [.shownMessage], footerRank: 3,
         run: MessageFeed.changing { feed in
-            guard let page = feed.page, let place = page.formats.firstIndex(of: page.format) else { return }
-            feed.format = page.formats[(place + 1) % page.formats.count]
+            guard let page = feed.page, let index = page.formats.firstIndex(of: page.format) else { return }
+            feed.format = page.formats[(index + 1) % page.formats.count]
         })
 
     static let previousMessage = Action(
@@ -136,8 +136,8 @@ extension Precondition {
 
     fileprivate static let tailable = Precondition { state in
         guard let id = state.targetExchange else { return state.list.opened == nil ? nil : "open one exchange first" }
-        let listed = state.monitor.exchanges.value?.items.first { $0.id == id }
-        return TailPlan.refusal(of: listed ?? ExchangeInfo(vhost: id.vhost, name: id.name))
+        let exchange = state.monitor.exchanges.value?.items.first { $0.id == id }
+        return TailPlan.refusal(of: exchange ?? ExchangeInfo(vhost: id.vhost, name: id.name))
     }
 }
 

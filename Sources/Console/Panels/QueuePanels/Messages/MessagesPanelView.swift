@@ -27,21 +27,21 @@ struct MessagesLayout {
     init(_ size: Size, groups groupCount: Int) {
         let whole = Rect(size)
         page = (0..<size.rows).dropFirst().dropLast()
-        let side: Rect
+        let listArea: Rect
         if size.columns >= Self.sideBySideColumns {
-            side = whole.share(0, of: 2)
+            listArea = whole.share(0, of: 2)
             preview = whole.share(1, of: 2)
         } else {
-            side = size.rows >= ListLayout.previewHeight ? whole.top(max(size.rows / 2, Self.standardBody)) : whole
-            preview = side.rows < whole.rows ? whole.below(side.rows) : nil
+            listArea = size.rows >= ListLayout.previewHeight ? whole.top(max(size.rows / 2, Self.standardBody)) : whole
+            preview = listArea.rows < whole.rows ? whole.below(listArea.rows) : nil
         }
-        let groupRows = side.rows >= 12 ? min(groupCount, side.rows / 5) : 0
-        box = side.top(side.rows - (groupRows > 0 ? groupRows + 2 : 0))
-        groups = groupRows > 0 ? side.below(box.rows) : nil
+        let groupRows = listArea.rows >= 12 ? min(groupCount, listArea.rows / 5) : 0
+        box = listArea.top(listArea.rows - (groupRows > 0 ? groupRows + 2 : 0))
+        groups = groupRows > 0 ? listArea.below(box.rows) : nil
         let list = TitledBox.inside(box).below(2)
-        let count = max(0, list.rows - (list.rows >= 8 ? 2 : 1))
-        rows = list.row..<list.row + count
-        words = list.below(count)
+        let rowCount = max(0, list.rows - (list.rows >= 8 ? 2 : 1))
+        rows = list.row..<list.row + rowCount
+        words = list.below(rowCount)
     }
 
     /// The width of the lines of a message.
@@ -68,18 +68,19 @@ enum MessagesPanelView {
                 "Nothing is being read. Select a queue (\(state.keyName(opening: .queues))), a stream or an exchange "
                 + "(\(state.keyName(opening: .exchanges))) and press \(state.keyName(of: .browse))."
             let words = RowDescription(text: text, role: .dim)
-            let needed = 2 + words.lines(width: whole.columns - 4, limit: whole.rows).count
-            let box = RelatedObjects.fill(whole, under: needed, state, &canvas) { relatedObjects(state.monitor) }
+            let neededRows = 2 + words.lines(width: whole.columns - 4, limit: whole.rows).count
+            let box = RelatedObjects.fill(whole, under: neededRows, state, &canvas) { relatedObjects(state.monitor) }
             TitledBox("messages", isFocused: true).drawBorder(in: box, &canvas)
             return words.draw(in: TitledBox.inside(box), &canvas)
         }
         let layout = MessagesLayout(canvas.size, groups: feed.log.groups.count)
         if let top = feed.openAt, let page = feed.page {
-            let hidden = page.lines.count - top - layout.page.count
+            let hiddenCount = page.lines.count - top - layout.page.count
             let name = name(of: feed, state) + " in " + feed.order.target.name
             let failure = if case .failed = feed.phase { feed.state } else { nil as Phrase? }
             drawBorder(
-                TitledBox(name, isFocused: true), failure ?? (hidden > 0 ? "\(hidden) more" : "", .key), in: whole,
+                TitledBox(name, isFocused: true), failure ?? (hiddenCount > 0 ? "\(hiddenCount) more" : "", .key),
+                in: whole,
                 &canvas)
             return draw(page.lines.dropFirst(top), in: TitledBox.inside(whole), &canvas)
         }
@@ -87,32 +88,32 @@ enum MessagesPanelView {
         if let area = layout.groups { drawGroups(feed, state, in: area, &canvas) }
         guard let preview = layout.preview else { return }
         // The message gets at least half of the rows, so that the boxes under it do not move with each message.
-        let needed = max(2 + (feed.page?.lines.count ?? 0), whole.rows / 2)
+        let neededRows = max(2 + (feed.page?.lines.count ?? 0), whole.rows / 2)
         let id = feed.order.target
-        let area = RelatedObjects.fill(preview, under: needed, state, &canvas) {
+        let area = RelatedObjects.fill(preview, under: neededRows, state, &canvas) {
             RelatedObjects(
                 charts: feed.isTail
                     ? ExchangesPanel.charts(.exchange(id), state.monitor) : QueueCharts.all(.queue(id), state.monitor))
         }
-        let more = needed > area.rows ? "\(state.keyName(of: .open)) shows all" : nil
-        TitledBox(name(of: feed, state), note: more).drawBorder(in: area, &canvas)
+        let moreHint = neededRows > area.rows ? "\(state.keyName(of: .open)) shows all" : nil
+        TitledBox(name(of: feed, state), note: moreHint).drawBorder(in: area, &canvas)
         draw(feed.page?.lines[...] ?? [], in: TitledBox.inside(area), &canvas)
     }
 
     /// The exchanges that have received messages and can be tailed, the busiest first.
     private static func relatedObjects(_ monitor: MonitorState) -> RelatedObjects {
-        let used = (monitor.exchanges.value?.items ?? []).filter {
-            $0.publishIn != nil && TailPlan.refusal(of: $0) == nil
-        }
-        .sorted { ($0.publishIn?.value ?? 0) > ($1.publishIn?.value ?? 0) }
+        let exchanges = monitor.exchanges.value?.items ?? []
+        let tailableExchanges = exchanges.filter { $0.publishIn != nil && TailPlan.refusal(of: $0) == nil }
+        let busiestFirst = tailableExchanges.sorted { ($0.publishIn?.value ?? 0) > ($1.publishIn?.value ?? 0) }
         return RelatedObjects(
-            lists: used.isEmpty ? [] : [RelatedObjects.List("Exchanges to tail", used, ExchangeRows.columns)])
+            lists: busiestFirst.isEmpty
+                ? [] : [RelatedObjects.List("Exchanges to tail", busiestFirst, ExchangeRows.columns)])
     }
 
     private static func name(of feed: MessageFeed, _ state: any PanelContext) -> String {
         guard let entry = feed.log.selected else { return "" }
-        return entry.message.offset.map { (feed.file == nil ? "offset " : "line ") + "\($0)" }
-            ?? "message \((entry.number + 1).grouped)" + (feed.isTail ? " at \(clock(entry.message, state))" : "")
+        if let offset = entry.message.offset { return (feed.file == nil ? "offset " : "line ") + "\(offset)" }
+        return "message \((entry.number + 1).grouped)" + (feed.isTail ? " at \(clock(entry.message, state))" : "")
     }
 
     private static func drawBorder(_ box: TitledBox, _ note: Phrase, in area: Rect, _ canvas: inout Canvas) {
@@ -125,8 +126,8 @@ enum MessagesPanelView {
     private static func drawList(
         _ feed: MessageFeed, _ state: any PanelContext, _ layout: MessagesLayout, _ canvas: inout Canvas
     ) {
-        let marked = feed.log.marks.isEmpty ? nil : "\(feed.log.marks.count.grouped) marked"
-        let box = TitledBox(feed.title, note: marked, isFocused: !feed.isInGroups, noteRole: .key)
+        let marksNote = feed.log.marks.isEmpty ? nil : "\(feed.log.marks.count.grouped) marked"
+        let box = TitledBox(feed.title, note: marksNote, isFocused: !feed.isInGroups, noteRole: .key)
         drawBorder(box, feed.state, in: layout.box, &canvas)
         let inside = TitledBox.inside(layout.box)
         var pen = inside.column
@@ -144,7 +145,7 @@ enum MessagesPanelView {
     /// The columns before the body; the last ones are dropped first if there is no room.
     private static func columns(_ feed: MessageFeed, _ state: any PanelContext) -> [Cells] {
         let now = Int(min(max(state.wallTime, 0), 1e12))
-        let place: Cells =
+        let position: Cells =
             switch feed.order {
             case .tail: ("RECEIVED", false, .dim, { clock($0.message, state) })
             case .stream, .file:
@@ -155,28 +156,28 @@ enum MessagesPanelView {
             "KEY", false, .text, { String(decoding: $0.failure?.keys.first ?? $0.message.key, as: UTF8.self) }
         )
         let size: Cells = ("SIZE", true, .dim, { Figures.bytes($0.message.size) })
-        guard feed.isQueue || feed.file != nil else { return [place, key, size] }
+        guard feed.isQueue || feed.file != nil else { return [position, key, size] }
         let age: Cells = ("AGE", true, .dim, { Figures.age($0.message.since.map { .seconds(now - $0) }) })
         let why: Cells = ("WHY", false, .text, { $0.failure?.reason ?? "" })
         let from: Cells = ("FROM", false, .text, { $0.failure?.originName ?? "" })
         let task: Cells = ("TASK", false, .text, { $0.task ?? "" })
-        return [place, age, task, why, from, size, key]
+        return [position, age, task, why, from, size, key]
     }
 
     /// Draws the column headings and the rows.
     private static func drawRows(_ feed: MessageFeed, _ state: any PanelContext, top: Int, _ canvas: inout Canvas) {
         let log = feed.log
         let end = canvas.size.columns - 1
-        let shown = log.rows.dropFirst(top).prefix(max(0, canvas.size.rows - 1))
+        let visibleEntries = log.rows.dropFirst(top).prefix(max(0, canvas.size.rows - 1))
         // The latest messages are measured too, so that the columns do not move with every message.
-        let measured = shown + log.rows.suffix(20)
+        let entriesToMeasure = visibleEntries + log.rows.suffix(20)
         var pen = 3
         for column in columns(feed, state) {
-            let longest = measured.map { TextWidth.of(column.text($0)) }.max() ?? 1
-            let width = max(column.head.count, min(longest, max(12, end / 4)))
-            guard longest > 0, pen + width <= end else { continue }
+            let widestCell = entriesToMeasure.map { TextWidth.of(column.text($0)) }.max() ?? 1
+            let width = max(column.head.count, min(widestCell, max(12, end / 4)))
+            guard widestCell > 0, pen + width <= end else { continue }
             canvas.put(column.head, .header, column: pen, row: 0, cell: width, alignsRight: column.isFigure)
-            for (row, entry) in zip(1..., shown) {
+            for (row, entry) in zip(1..., visibleEntries) {
                 canvas.put(
                     column.text(entry), column.role, column: pen, row: row, cell: width, alignsRight: column.isFigure)
             }
@@ -184,11 +185,13 @@ enum MessagesPanelView {
         }
         let bodyWidth = end - pen >= 10 ? end - pen : 0
         canvas.put("BODY", .header, column: pen, row: 0, width: bodyWidth)
-        let group = feed.isInGroups && log.marks.isEmpty ? log.selected?.group : nil
-        for (row, entry) in zip(1..., shown) {
+        let selectedGroup = feed.isInGroups && log.marks.isEmpty ? log.selected?.group : nil
+        for (row, entry) in zip(1..., visibleEntries) {
             let preview = bodyWidth > 0 ? ShownBody(entry.message).preview(width: bodyWidth) : ""
             canvas.put(TextWidth.cutEnd(preview, bodyWidth), .text, column: pen, row: row)
-            if log.marks.contains(entry.number) || entry.group == group { canvas.put("✓", .key, column: 1, row: row) }
+            if log.marks.contains(entry.number) || entry.group == selectedGroup {
+                canvas.put("✓", .key, column: 1, row: row)
+            }
             if top + row - 1 == log.cursor, !feed.isInGroups { select(row, &canvas) }
         }
     }

@@ -54,18 +54,18 @@ extension Mutation {
             usesAMQP: order.source == .queue || order.publishes,
             job: .move,
             didEnd: { state, result in
-                let end =
+                let effects =
                     [QueuesPanel.change { $0.move = nil }]
                     + (state[QueuesPanel.self].move?.isStopping == true ? [.appendToStatus("; stopped")] : [])
                     + (order.isRestore ? state.recountTaken : [])
                 guard case .success(.moved(let tally, _)) = result, let holder, state.feed?.ticket == holder else {
-                    return end
+                    return effects
                 }
-                return end
-                    + MessageFeed.changing { feed in
-                        feed.log.remove(tags: tally.gone)
-                        if tally.moved == order.count { feed.log.clearMarks() }
-                    }(state)
+                let removeMovedMessages = MessageFeed.changing { feed in
+                    feed.log.remove(tags: tally.gone)
+                    if tally.moved == order.count { feed.log.clearMarks() }
+                }
+                return effects + removeMovedMessages(state)
             })
     }
 }
@@ -75,8 +75,8 @@ extension BrokerServices {
     ///
     /// - Throws: If no AMQP address is known, or the mover's error.
     package func move(_ order: MoveOrder, heldBy holder: Ticket? = nil) async throws(EndpointError) -> MoveTally {
-        let holding = holder.flatMap { worker(MessageFeedWorker.self).mover(of: $0) }
-        guard let mover = holding ?? mover else { throw .notBegun("the move", reason: "no AMQP address is known") }
+        let holdingMover = holder.flatMap { worker(MessageFeedWorker.self).mover(of: $0) }
+        guard let mover = holdingMover ?? mover else { throw .notBegun("the move", reason: "no AMQP address is known") }
         return try await mover.move(order, at: endpoint) { post([.moving($0)]) }
     }
 }

@@ -28,15 +28,14 @@ extension Form {
                 from: queue, to: try target(fields, from: queue), keeps: fields[.mode].chosen(MoveMode.self) != .move)
             order.selection = try selection(fields[.selection].text, field: .selection)
             let limit = order.keeps ? HoldStatus.maxMessages : MoveOrder.all
-            guard let count = fields[.count].text == "all" ? limit : Int(fields[.count].text),
-                (1...limit).contains(count)
-            else {
+            let typedCount = fields[.count].text == "all" ? limit : Int(fields[.count].text)
+            guard let count = typedCount, (1...limit).contains(count) else {
                 throw Problem(.count, "all, or a count from 1 to \(limit.grouped)")
             }
             order.count = count
             order.safetyCopies = safetyCopies(copies, fields)
-            return (order.target == .origin ? Mutation.browse(order.look, ticket, for: order) : .move(order))
-                .withPreview
+            let mutation: Mutation = order.target == .origin ? .browse(order.look, ticket, for: order) : .move(order)
+            return mutation.withPreview
         }.overAMQP
     }
 
@@ -56,7 +55,9 @@ extension Form {
                 .choice(.mode, choice.holder == nil ? [.copy] : MoveMode.allCases)
             ] + safetyField(choice.holder == nil ? nil : copies), at: now
         ) { fields throws(Problem) in
-            let target = try target(fields, from: body == nil && choice.holder != nil ? choice.from : nil)
+            // Only an edited message, or a copy of one that is not held, may go to the queue that it came from.
+            let forbiddenTarget = body == nil && choice.holder != nil ? choice.from : nil
+            let target = try target(fields, from: forbiddenTarget)
             var order = choice.order(to: target, keeps: fields[.mode].chosen(MoveMode.self) != .move, body: body)
             order.safetyCopies = safetyCopies(copies, fields)
             return .move(order, heldBy: choice.holder, summary: summary).restoring(choice, notes: notes).withPreview
@@ -117,18 +118,18 @@ extension Form {
 
     /// Parses the target from the form's fields. It must not be the queue `source`.
     private static func target(_ fields: [Field], from source: QueueID?) throws(Problem) -> MoveOrder.Target {
-        let to = fields[.target].text
-        try check(key: to, field: .target)
+        let targetName = fields[.target].text
+        try check(key: targetName, field: .target)
         switch fields[.targetType].chosen(TargetType.self) {
         case .queue:
-            if to.isEmpty { throw Problem(.target, "enter the target queue") }
-            if to.exact == source?.name.exact { throw Problem(.target, "the target must be another queue") }
-            return .queue(to)
+            if targetName.isEmpty { throw Problem(.target, "enter the target queue") }
+            if targetName.exact == source?.name.exact { throw Problem(.target, "the target must be another queue") }
+            return .queue(targetName)
         case .exchange:
-            if to.isEmpty { throw Problem(.target, "enter the exchange; each message keeps its routing key") }
-            return .exchange(to)
+            if targetName.isEmpty { throw Problem(.target, "enter the exchange; each message keeps its routing key") }
+            return .exchange(targetName)
         case .origin, nil:
-            if !to.isEmpty { throw Problem(.target, "leave this empty: each message names its origin") }
+            if !targetName.isEmpty { throw Problem(.target, "leave this empty: each message names its origin") }
             return .origin
         }
     }

@@ -14,14 +14,14 @@ package struct MoveUnderWay: Hashable, Sendable {
     /// Its progress as text, for the line that every panel shows. `stopKey` is nil while the console shows another
     /// broker.
     package func words(at now: Duration, stopKey: String?) -> String {
-        let what =
+        let description =
             "\(order.verbs.inProgress) \(order.from.name)" + (order.namesTarget ? " → \(order.target.words)" : "")
-        if isStopping { return "\(what): stopping after \(tally.moved.grouped)" }
-        if let reason = tally.waitsFor { return "\(what): waiting:  \(reason)" }
+        if isStopping { return "\(description): stopping after \(tally.moved.grouped)" }
+        if let reason = tally.waitsFor { return "\(description): waiting:  \(reason)" }
         let seconds = max(1, (now - startedAt) / .seconds(1))
         let rate = Figures.rate(Double(tally.moved) / seconds)
         let goal = order.count == MoveOrder.all ? "" : " of \(order.count.grouped)"
-        return "\(what): \(tally.moved.grouped)\(goal), \(rate)/s" + (stopKey.map { "  \($0) stops it" } ?? "")
+        return "\(description): \(tally.moved.grouped)\(goal), \(rate)/s" + (stopKey.map { "  \($0) stops it" } ?? "")
     }
 }
 

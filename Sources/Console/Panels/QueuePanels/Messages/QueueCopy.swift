@@ -37,51 +37,53 @@ package struct QueueCopy: Hashable, Sendable {
         return order
     }
 
-    private func radius(_ found: QueueInfo, undo: Undo?, _ condition: String) -> BlastRadius {
-        let bytes = both(found.messageBytesReady, found.messagesReady).map { $0 &+ $1 &* Self.lineOverheadBytes }
+    private func radius(_ queueInfo: QueueInfo, undo: Undo?, _ condition: String) -> BlastRadius {
+        let bytes = both(queueInfo.messageBytesReady, queueInfo.messagesReady).map {
+            $0 &+ $1 &* Self.lineOverheadBytes
+        }
         let size = bytes.map { "about \(Figures.bytes($0))" } ?? "of unknown size"
         return BlastRadius(undo: undo) { age in
             [
-                "\(found.messagesReady?.counting("ready message") ?? "The ready messages") (\(age)) will be saved to a copy, \(size): \(path)",
+                "\(queueInfo.messagesReady?.counting("ready message") ?? "The ready messages") (\(age)) will be saved to a copy, \(size): \(path)",
                 "Each is removed after it is written to disk. " + condition,
                 "A message with another user's user-id can be restored only by that user.",
             ]
         }
     }
 
-    /// Makes a mutation that moves the messages into the file, but is presented like `plain`, the purge or deletion
-    /// that it replaces.
-    private func mutation(inPlaceOf plain: Mutation, perform: @escaping Mutation.Work) -> Mutation {
+    /// Makes a mutation that moves the messages into the file, but is presented like `original`, the purge or
+    /// deletion that it replaces.
+    private func mutation(inPlaceOf original: Mutation, perform: @escaping Mutation.Work) -> Mutation {
         let move = Mutation.move(order)
         return Mutation(
-            words: plain.words, target: queue, changes: move.changes + plain.changes, kind: plain.kind,
-            logged: plain.logged.merging(move.logged) { $1 },
+            words: original.words, target: queue, changes: move.changes + original.changes, kind: original.kind,
+            logged: original.logged.merging(move.logged) { $1 },
             request: order,
             refusal: move.refusal, willStart: move.willStart,
             perform: { context throws(EndpointError) in
                 FileManager.default.createPrivateDirectory(directory)
                 return try await perform(context)
-            }, usesAMQP: true, job: .move, didEnd: move.didEnd, removes: plain.removes)
+            }, usesAMQP: true, job: .move, didEnd: move.didEnd, removes: original.removes)
     }
 
     /// Moves the ready messages into the file. No purge follows, because it would delete messages that arrived
     /// meanwhile.
-    package func purge(inPlaceOf plain: Mutation) -> Mutation {
-        var purge = mutation(inPlaceOf: plain) { context throws(EndpointError) in
+    package func purge(inPlaceOf original: Mutation) -> Mutation {
+        var purge = mutation(inPlaceOf: original) { context throws(EndpointError) in
             .moved(try await context.move(order), by: order)
         }
         purge.readBlastRadius = { endpoint, _ throws(EndpointError) in
-            let found = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
+            let queueInfo = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
             return radius(
-                found, undo: .restoring(restore, to: queue),
+                queueInfo, undo: .restoring(restore, to: queue),
                 "Unacked messages stay, and so do those that arrive meanwhile.")
         }
         return purge
     }
 
     /// Moves the ready messages into the file, and deletes the queue if it is then empty.
-    func delete(inPlaceOf plain: Mutation) -> Mutation {
-        var deletion = mutation(inPlaceOf: plain) { context throws(EndpointError) in
+    func delete(inPlaceOf original: Mutation) -> Mutation {
+        var deletion = mutation(inPlaceOf: original) { context throws(EndpointError) in
             var tally = try await context.move(order)
             do throws(EndpointError) {
                 if tally.problem == nil { tally.problem = try await deleteIfEmpty(context, &tally) }
@@ -96,18 +98,20 @@ package struct QueueCopy: Hashable, Sendable {
             return .moved(tally, by: order)
         }
         deletion.readBlastRadius = { endpoint, effects throws(EndpointError) in
-            let plain = try await plain.readBlastRadius(endpoint, effects)
-            let found = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
-            let undo = plain.undo.map {
+            let plainRadius = try await original.readBlastRadius(endpoint, effects)
+            let queueInfo = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
+            let undo = plainRadius.undo.map {
                 Undo(
                     target: queue, hint: "brings it back", question: $0.question, button: "Restore",
                     sentences: $0.sentences.prefix(1) + Self.restoreSentences, steps: $0.steps + [restore],
                     refusal: $0.refusal)
             }
-            let last = found.type == .quorum ? " A message that is published at the last moment is lost." : ""
+            let quorumWarning =
+                queueInfo.type == .quorum ? " A message that is published at the last moment is lost." : ""
             return radius(
-                found, undo: undo,
-                "The queue is deleted only if it then has no ready or unacked messages and no consumers." + last)
+                queueInfo, undo: undo,
+                "The queue is deleted only if it then has no ready or unacked messages and no consumers."
+                    + quorumWarning)
         }
         return deletion
     }
@@ -130,17 +134,19 @@ package struct QueueCopy: Hashable, Sendable {
         let consumerRefusal = "it has a consumer"
         if tally.consumers > 0 { return consumerRefusal }
         while true {
-            let found = try await endpoint.listedQueue(queue, withStatistics: false)
-            let isClassic = found.type == nil || found.type == .classic
-            emptySince = found.messages == 0 ? emptySince ?? .now : nil
+            let queueInfo = try await endpoint.listedQueue(queue, withStatistics: false)
+            let isClassic = queueInfo.type == nil || queueInfo.type == .classic
+            emptySince = queueInfo.messages == 0 ? emptySince ?? .now : nil
             // A quorum queue's counts lag, so a zero may predate the latest messages. Trust it only after a full
             // statistics interval.
             if let emptySince, isClassic || .now - emptySince >= statisticsLag {
                 // A quorum queue does not support `if-empty`, so run the move once more to check that it is empty.
-                let late = try await context.move(order)
-                tally.moved += late.moved
-                if late.moved > 0 || late.problem != nil { return late.problem ?? "messages keep arriving" }
-                if late.consumers > 0 { return consumerRefusal }
+                let finalMove = try await context.move(order)
+                tally.moved += finalMove.moved
+                if finalMove.moved > 0 || finalMove.problem != nil {
+                    return finalMove.problem ?? "messages keep arriving"
+                }
+                if finalMove.consumers > 0 { return consumerRefusal }
                 guard !Task.isCancelled else { throw .cancelled }
                 try await endpoint.deleteQueue(
                     vhost: queue.vhost, name: queue.name, ifEmpty: isClassic, ifUnused: isClassic)
@@ -148,7 +154,7 @@ package struct QueueCopy: Hashable, Sendable {
             }
             let timeout = isClassic ? statisticsLag / 2 : min(Self.statisticsTimeout, statisticsLag * 3)
             if emptySince == nil, .now - start > timeout {
-                return found.messages.map { "it still has \(Figures.messages($0)), unacked or new" }
+                return queueInfo.messages.map { "it still has \(Figures.messages($0)), unacked or new" }
                     ?? "its count is not known"
             }
             do { try await Task.sleep(for: Self.pollInterval) } catch { throw .cancelled }
@@ -160,13 +166,13 @@ extension Mutation {
     /// Adjusts a purge or deletion that kept a copy to what actually happened: the queue may not have been deleted, and
     /// there may be no messages to restore.
     package func ended(with tally: MoveTally) -> Mutation {
-        var ended = self
+        var mutation = self
         if tally.problem != nil, let restore = undo?.steps.last {
-            ended.removes = nil
-            ended.undo = .restoring(restore, to: target)
+            mutation.removes = nil
+            mutation.undo = .restoring(restore, to: target)
         }
-        if tally.moved == 0 { ended.undo?.steps.removeAll { $0.job != nil } }
-        return ended
+        if tally.moved == 0 { mutation.undo?.steps.removeAll { $0.job != nil } }
+        return mutation
     }
 
     /// Adds the switch "keep a copy"; `keeping` makes the change that runs if the switch is on.
@@ -176,9 +182,9 @@ extension Mutation {
         let label = QueueCopy.label
         offer.options.append(
             Option(label: label, isOn: false, isCondition: false) {
-                var kept = keeping(copy, self)
-                kept.options = [Option(label: label, isOn: true, isCondition: false) { offering(copy, keeping) }]
-                return kept
+                var withCopy = keeping(copy, self)
+                withCopy.options = [Option(label: label, isOn: true, isCondition: false) { offering(copy, keeping) }]
+                return withCopy
             })
         return offer
     }
@@ -236,7 +242,7 @@ struct ListCopies: PanelRequest {
         }
     }
 
-    private struct Found: Sendable {
+    private struct CopyFile: Sendable {
         let path: String
         let bytes: Int
         let time: Date
@@ -249,29 +255,30 @@ struct ListCopies: PanelRequest {
     func send(_ context: BrokerServices) {
         Task {
             do {
-                let found = try read()
-                context.post([QueuesPanel.update { _, state in state.dialog == nil ? [menu(of: found)] : [] }])
+                let files = try read()
+                context.post([QueuesPanel.update { _, state in state.dialog == nil ? [menu(of: files)] : [] }])
             } catch {
                 context.post([.refuse("\(folder) cannot be read: \(error.systemReason)")])
             }
         }
     }
 
-    private func read() throws -> [Found] {
+    private func read() throws -> [CopyFile] {
         guard FileManager.default.fileExists(atPath: folder) else { return [] }
         return try FileManager.default.contentsOfDirectory(atPath: folder).filter { $0.hasSuffix(".jsonl") }.map {
             name in
             let path = folder + "/" + name
-            let facts = try FileManager.default.attributesOfItem(atPath: path)
-            return Found(
-                path: path, bytes: facts[.size] as? Int ?? 0, time: facts[.modificationDate] as? Date ?? Date(),
+            let attributes = try FileManager.default.attributesOfItem(atPath: path)
+            return CopyFile(
+                path: path, bytes: attributes[.size] as? Int ?? 0,
+                time: attributes[.modificationDate] as? Date ?? Date(),
                 queue: Result { () throws(MessageFileError) in try MessageFileReader(path: path).next()?.queue })
         }.sorted { $0.time > $1.time }
     }
 
-    private func menu(of found: [Found]) -> PanelEffect {
-        guard !found.isEmpty else { return .note("no copies in \(folder); a purge can keep one") }
-        let lines = found.map { copy in
+    private func menu(of files: [CopyFile]) -> PanelEffect {
+        guard !files.isEmpty else { return .note("no copies in \(folder); a purge can keep one") }
+        let lines = files.map { copy in
             let age = Figures.age(.seconds(Date().timeIntervalSince(copy.time)))
             return (
                 TextWidth.padLeft(age, 4) + TextWidth.padLeft(Figures.bytes(copy.bytes), 6) + " ",
@@ -282,51 +289,51 @@ struct ListCopies: PanelRequest {
         let menu = ChoiceMenu(
             title: "Copies: age, size and file", verb: "open", key: "U", choices: lines, cursor: 0
         ) {
-            place, _ in
-            let next = ChoiceMenu(
-                title: lines[place].1, verb: "run", key: "U",
+            index, _ in
+            let commandMenu = ChoiceMenu(
+                title: lines[index].1, verb: "run", key: "U",
                 choices: Command.allCases.map { (" ", $0.title) },
                 cursor: 0
             ) { choice, state in
                 let command = Command.allCases[choice]
-                if command == .browse { return [.request(OpenFile(path: found[place].path))] }
+                if command == .browse { return [.request(OpenFile(path: files[index].path))] }
                 if let refusal = state.writeGuard.refusal(at: state.now) {
                     return [.refuse("\(command.rawValue): \(refusal)")]
                 }
-                return command == .restore ? [restore(found[place])] : [.confirm(removal(of: found[place]))]
+                return command == .restore ? [restore(files[index])] : [.confirm(removal(of: files[index]))]
             }
-            return [.dialog(next)]
+            return [.dialog(commandMenu)]
         }
         return .dialog(menu)
     }
 
-    private func restore(_ found: Found) -> PanelEffect {
-        switch found.queue {
+    private func restore(_ file: CopyFile) -> PanelEffect {
+        switch file.queue {
         case .failure(let error): .refuse("restore: \(error)")
         case .success(nil): .refuse("restore: the copy is empty")
-        case .success(let queue?): .confirm(QueueCopy(queue: queue, path: found.path, notes: notes).restore)
+        case .success(let queue?): .confirm(QueueCopy(queue: queue, path: file.path, notes: notes).restore)
         }
     }
 
-    private func removal(of found: Found) -> Mutation {
+    private func removal(of file: CopyFile) -> Mutation {
         Mutation(
             words: Mutation.Words(
-                verb: "remove", inProgress: "Removing", noun: "copy", title: URL(filePath: found.path).lastPathComponent
+                verb: "remove", inProgress: "Removing", noun: "copy", title: URL(filePath: file.path).lastPathComponent
             ),
-            target: ObjectID(vhost: "", name: found.path), changes: [],
+            target: ObjectID(vhost: "", name: file.path), changes: [],
             readBlastRadius: { _, _ in
-                let isOnlyCopy = TakenFile(path: found.path) != nil
+                let isOnlyCopy = TakenFile(path: file.path) != nil
                 return BlastRadius(
                     needsTypedName: isOnlyCopy, warnings: isOnlyCopy ? ["Some of its messages exist nowhere else."] : []
                 ) { _ in
                     [
-                        "Deletes \(found.path), \(Figures.bytes(found.bytes)). Its messages can then no longer be restored."
+                        "Deletes \(file.path), \(Figures.bytes(file.bytes)). Its messages can then no longer be restored."
                     ]
                 }
             },
             refusal: { Precondition.noRunningMove.refusal($0).map { "remove: \($0)" } },
             perform: { _ throws(EndpointError) in
-                do { try FileManager.default.removeItem(atPath: found.path) } catch {
+                do { try FileManager.default.removeItem(atPath: file.path) } catch {
                     throw .notBegun("the removal", reason: error.systemReason)
                 }
                 return .accepted

@@ -54,17 +54,19 @@ extension StreamStart {
     init?(_ text: String, utcOffset: Duration) {
         let text = text.split(separator: " ").joined(separator: "T")
         let units: [Character: Int] = ["s": 1, "m": 60, "h": 3_600, "d": 86_400]
-        if let named = ["first": StreamStart.first, "last": .last, "next": .next][text] {
-            self = named
+        if let namedStart = ["first": StreamStart.first, "last": .last, "next": .next][text] {
+            self = namedStart
         } else if let offset = Int(text), offset >= 0 {
             self = .offset(offset)
         } else if let unit = text.last.flatMap({ units[$0] }), let count = UInt32(text.dropLast()) {
             self = .ago(Int(count) * unit)
         } else {
             // Complete a partial date or time to the 20 characters of an ISO 8601 timestamp.
-            let whole = text + "T00:00:00Z".suffix(max(1, 20 - text.count))
+            let timestamp = text + "T00:00:00Z".suffix(max(1, 20 - text.count))
             // The parser accepts the 31st of February, so check that the date formats to the same text.
-            guard let date = try? Date(whole, strategy: .iso8601), date.formatted(.iso8601) == whole else { return nil }
+            guard let date = try? Date(timestamp, strategy: .iso8601), date.formatted(.iso8601) == timestamp else {
+                return nil
+            }
             self = .time(Int(date.timeIntervalSince1970) - Int(utcOffset.components.seconds))
         }
     }

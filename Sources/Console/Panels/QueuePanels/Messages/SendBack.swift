@@ -20,7 +20,8 @@ extension MessageFeed {
         guard let sendBack, isActive, hold?.isReading == false, state.dialog == nil, state[QueuesPanel.self].move == nil
         else { return [] }
         var order = sendBack.order.listing(log.rows.map(\.message), waiting: hold?.waiting ?? 0)
-        if !sendBack.isAsked, !order.listed.isEmpty || order.remainder > 0 {
+        let hasMessagesToMove = !order.listed.isEmpty || order.remainder > 0
+        if !sendBack.isAsked, hasMessagesToMove {
             self.sendBack?.isAsked = true
             // If requeueing could lose messages, the user confirmed before they were read, so do not ask again.
             order.isReviewed = hold?.isHarmedByReturn != true

@@ -53,10 +53,12 @@ extension PanelContext {
     /// The selected or open policy as it was listed.
     fileprivate var targetPolicy: PolicyInfo? { monitor.policies.value?.first { $0.ref == list.target } }
 
-    fileprivate func openPolicyForm(_ known: PolicyInfo?) -> [PanelEffect] {
-        let vhost = known?.vhost ?? pageRequest.vhost ?? targetPolicy?.vhost ?? "/"
-        let all = monitor.policies.value ?? []
-        return [.form(.setPolicy(known, vhost: vhost, among: all, endpoint: monitor.capabilities, at: now))]
+    fileprivate func openPolicyForm(_ existingPolicy: PolicyInfo?) -> [PanelEffect] {
+        let vhost = existingPolicy?.vhost ?? pageRequest.vhost ?? targetPolicy?.vhost ?? "/"
+        let policies = monitor.policies.value ?? []
+        return [
+            .form(.setPolicy(existingPolicy, vhost: vhost, among: policies, endpoint: monitor.capabilities, at: now))
+        ]
     }
 }
 
@@ -116,26 +118,27 @@ extension BlastRadius {
 }
 
 extension Form {
-    /// Sets a new policy, or changes a known one.
+    /// Sets a new policy, or changes an existing one.
     static func setPolicy(
-        _ known: PolicyInfo?, vhost: String, among all: [PolicyInfo] = [], endpoint: EndpointCapabilities?,
+        _ existingPolicy: PolicyInfo?, vhost: String, among allPolicies: [PolicyInfo] = [],
+        endpoint: EndpointCapabilities?,
         at now: Duration
     ) -> Form {
         let targets = endpoint?.policyTargets ?? ["queues", "exchanges", "all"]
-        let others = [known?.appliesTo].compactMap { $0 }.filter { !targets.contains($0) }
-        let choosesKind = known == nil && endpoint?.user?.has(.administrator) != false
-        let kind = Field.flag(.isOperator, false).hint(
+        let extraTargets = [existingPolicy?.appliesTo].compactMap { $0 }.filter { !targets.contains($0) }
+        let choosesKind = existingPolicy == nil && endpoint?.user?.has(.administrator) != false
+        let operatorField = Field.flag(.isOperator, false).hint(
             "limits that apply on top of a queue's policy; the lower value wins")
         return Form(
-            known.map { "Set \($0.ref.noun) \($0.name)" } ?? "Set a policy", verb: "Set",
+            existingPolicy.map { "Set \($0.ref.noun) \($0.name)" } ?? "Set a policy", verb: "Set",
             warning: "It applies at once to all matching names, unless a policy of higher priority matches too.",
             fields: [
-                .text(.name, known?.name ?? ""), .vhost(vhost),
-                .text(.pattern, known?.pattern ?? "^"),
-                .choice(.appliesTo, targets + others, known?.appliesTo),
-                .text(.priority, "\(known?.priority ?? 0)"),
-                .arguments(.definition, known?.definition ?? [:], known: .policyKeys),
-            ] + (choosesKind ? [kind] : []), at: now
+                .text(.name, existingPolicy?.name ?? ""), .vhost(vhost),
+                .text(.pattern, existingPolicy?.pattern ?? "^"),
+                .choice(.appliesTo, targets + extraTargets, existingPolicy?.appliesTo),
+                .text(.priority, "\(existingPolicy?.priority ?? 0)"),
+                .arguments(.definition, existingPolicy?.definition ?? [:], known: .policyKeys),
+            ] + (choosesKind ? [operatorField] : []), at: now
         ) { fields throws(Problem) in
             try check(newName: fields[.name].text, field: .name, of: "policy", taken: [])
             if fields[.vhost].text.isEmpty { throw Problem(.vhost, "a vhost is required; the default one is \"/\"") }
@@ -151,11 +154,11 @@ extension Form {
             var policy = PolicyInfo(
                 vhost: fields[.vhost].text, name: fields[.name].text, pattern: fields[.pattern].text,
                 appliesTo: fields[.appliesTo].text, priority: priority, definition: definition)
-            policy.isOperator = known?.isOperator ?? fields[.isOperator].isOn
+            policy.isOperator = existingPolicy?.isOperator ?? fields[.isOperator].isOn
             if policy.isOperator, policy.appliesTo == "exchanges" {
                 throw Problem(.appliesTo, "an operator policy applies only to queues")
             }
-            if policy.ref != known?.ref, all.contains(where: { $0.ref == policy.ref }) {
+            if policy.ref != existingPolicy?.ref, allPolicies.contains(where: { $0.ref == policy.ref }) {
                 throw Problem(.name, "this \(policy.ref.noun) already exists; select it to edit it")
             }
             return .setPolicy(policy)

@@ -34,14 +34,14 @@ struct PolicyReach: Hashable, Sendable {
     /// What clearing the policy does, in whole sentences.
     func sentences(age: String) -> [String] {
         let names = queues.prefix(Self.namesShown).joined(separator: ", ")
-        let more = queues.count > Self.namesShown ? " and \((queues.count - Self.namesShown).grouped) more" : ""
-        let of = read < total ? "\(read.grouped) checked, \(total.grouped) in total" : "\(total.grouped)"
+        let moreSuffix = queues.count > Self.namesShown ? " and \((queues.count - Self.namesShown).grouped) more" : ""
+        let scope = read < total ? "\(read.grouped) checked, \(total.grouped) in total" : "\(total.grouped)"
         let count = queues.count.counting("queue")
-        let counted =
+        let reachSentence =
             queues.isEmpty
-            ? "It applies to no queue (out of \(of); \(age))."
-            : "It applies to \(count) (out of \(of); \(age)): \(names)\(more)."
-        var sentences = [counted, "These settings are removed: \(policy.settings)."]
+            ? "It applies to no queue (out of \(scope); \(age))."
+            : "It applies to \(count) (out of \(scope); \(age)): \(names)\(moreSuffix)."
+        var sentences = [reachSentence, "These settings are removed: \(policy.settings)."]
         if !queues.isEmpty { sentences.append("If another policy matches, that one applies instead.") }
         return sentences
     }

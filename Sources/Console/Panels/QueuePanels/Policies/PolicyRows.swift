@@ -40,23 +40,24 @@ enum PolicyRows {
     private static let maxMatches = 20_000
 
     static func rows(_ policies: [PolicyInfo], _ monitor: MonitorState) -> [Row<ListedPolicy>] {
-        let all = monitor.policies.value ?? []
+        let allPolicies = monitor.policies.value ?? []
         let queues = monitor.everyQueue.value
-        let matched = queues.flatMap { $0.items.count * all.count <= maxMatches ? $0.items : nil } ?? []
+        let queuesToMatch = queues.flatMap { $0.items.count * allPolicies.count <= maxMatches ? $0.items : nil } ?? []
         var budget = Pattern.Budget()
         return policies.map { policy in
-            var surprise: String?
+            var warning: String?
             do throws(Pattern.LimitReached) {
-                let miss = try policy.misses(in: matched, among: all, budget: &budget).first(where: \.why.isSurprising)
-                surprise = miss.map { "matches \($0.queue.name), but \($0.why.words)" }
+                let miss = try policy.misses(in: queuesToMatch, among: allPolicies, budget: &budget).first(
+                    where: \.why.isSurprising)
+                warning = miss.map { "matches \($0.queue.name), but \($0.why.words)" }
             } catch {
-                surprise = error.description
+                warning = error.description
             }
-            let words = surprise ?? "\(policy.settings); it applies to \(policy.scope(queues))"
+            let words = warning ?? "\(policy.settings); it applies to \(policy.scope(queues))"
             return Row(
-                policy.ref, ListedPolicy(info: policy, queueCount: policy.count(in: queues), isMarked: surprise != nil),
+                policy.ref, ListedPolicy(info: policy, queueCount: policy.count(in: queues), isMarked: warning != nil),
                 showsVhost: monitor.showsVhost, words: "\(policy.title): \(words).",
-                role: surprise == nil ? .dim : .warning)
+                role: warning == nil ? .dim : .warning)
         }
     }
 }

@@ -33,14 +33,15 @@ package struct ClusterSnapshot: Hashable, Sendable {
         } catch {
             // If no node is serving, listing the queues may fail. Ignore that, so that the user can still restart the
             // nodes.
-            guard faults != nil, !nodes.contains(where: \.isServing) else { throw error }
+            let isClusterKnownDown = faults != nil && !nodes.contains(where: \.isServing)
+            guard isClusterKnownDown else { throw error }
         }
-        let reading = ClusterSnapshot(
+        let snapshot = ClusterSnapshot(
             queues: page.items, queueCount: page.totalCount, nodes: nodes, links: faults?.links ?? [])
-        for name in fault?.nodes ?? [] where !reading.nodes.contains(where: { $0.name == name }) {
+        for name in fault?.nodes ?? [] where !snapshot.nodes.contains(where: { $0.name == name }) {
             throw .notFound("node '\(name)'")
         }
-        return reading
+        return snapshot
     }
 
     /// Reads the cluster before the leaders are spread.
@@ -69,8 +70,8 @@ package struct ClusterSnapshot: Hashable, Sendable {
         if impact.stopsCluster {
             sentences.append("The cluster loses its majority: all replicated queues stop until a node is back.")
         }
-        func add(_ queues: [QueueID], _ one: String, _ many: String) {
-            if !queues.isEmpty { sentences.append(Self.list(queues) + " " + (queues.count == 1 ? one : many)) }
+        func add(_ queues: [QueueID], _ singular: String, _ plural: String) {
+            if !queues.isEmpty { sentences.append(Self.list(queues) + " " + (queues.count == 1 ? singular : plural)) }
         }
         add(
             impact.losesMajority, "loses its majority and stops; confirmed messages are kept.",

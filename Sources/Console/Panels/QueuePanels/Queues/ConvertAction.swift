@@ -41,20 +41,20 @@ extension PanelContext {
 
     /// The confirmation for converting the marked queues. Those that cannot be converted are left out.
     fileprivate var conversions: BulkDialog {
-        let marked = markedRows.compactMap(\.queue)
-        let leftOut = marked.compactMap { queue in
+        let markedQueues = markedRows.compactMap(\.queue)
+        let skippedQueues = markedQueues.compactMap { queue in
             QueueCheck.convertible.refusal(queue, self).map { "\(queue.name) (\($0))" }
         }
-        let ids = Set(
-            marked.filter { QueueCheck.convertible.refusal($0, self) == nil }.map { ConversionNames($0.id).queue }
-        ).sorted()
+        let convertibleQueues = markedQueues.filter { QueueCheck.convertible.refusal($0, self) == nil }
+        // A queue and the temporary queue of its conversion stand for the same conversion.
+        let ids = Set(convertibleQueues.map { ConversionNames($0.id).queue }).sorted()
         let variant = BulkDialog.Variant(
             mutations: ids.map(conversion),
             words: { _ in
                 [
                     "Converts them to quorum queues, one after another. Each keeps its name, its bindings and its messages."
                 ]
-                    + (leftOut.isEmpty ? [] : ["Left out: \(Figures.some(leftOut))."])
+                    + (skippedQueues.isEmpty ? [] : ["Left out: \(Figures.some(skippedQueues))."])
             })
         return BulkDialog("Convert \(ids.count.counting("queue"))?", button: "Convert", variant, at: now)
     }

@@ -11,7 +11,7 @@ import WarrenTerminal
 /// full statistics.
 extension CountedQueues {
     /// From this width on, the border of the list has room for a long node name.
-    private static let wide = 140
+    private static let wideColumns = 140
     /// Figures that are older than this many polling intervals are shown as a warning.
     private static let intervalsUntilOld = 3
 
@@ -19,13 +19,13 @@ extension CountedQueues {
     /// is shown in the header instead.
     package func summary(_ state: any PanelContext) -> [(String, ThemeRole)] {
         var parts: [(String, ThemeRole)] = []
-        if let first = counts.missing.first {
-            let more = counts.missing.count > 1 ? " +\(counts.missing.count - 1)" : ""
-            let room = state.panelSize.columns >= Self.wide ? 60 : 0
-            parts.append((state.nodeNames.fit("no metrics: \(first.node)\(more)", room), .warning))
+        if let firstMissing = counts.missing.first {
+            let moreSuffix = counts.missing.count > 1 ? " +\(counts.missing.count - 1)" : ""
+            let room = state.panelSize.columns >= Self.wideColumns ? 60 : 0
+            parts.append((state.nodeNames.fit("no metrics: \(firstMissing.node)\(moreSuffix)", room), .warning))
         }
-        let times = state.queuesOnScreen.compactMap { readAt[$0] }
-        guard let age = times.min().map({ max(.zero, state.viewedAt - $0) }) else { return parts }
+        let readTimes = state.queuesOnScreen.compactMap { readAt[$0] }
+        guard let age = readTimes.min().map({ max(.zero, state.viewedAt - $0) }) else { return parts }
         let isOld = age > max(state.monitor.interval, PollingLimits.minRemoteListInterval) * Self.intervalsUntilOld
         let role: ThemeRole = isOld ? .warning : .dim
         switch counts.source {

@@ -11,14 +11,14 @@ enum LinkConsumers {
     static func lines(
         _ consumers: [ConsumerInfo], _ links: QueueLinks?, others: ([ConsumerInfo]) -> [ObjectDetail.Line]
     ) -> [ObjectDetail.Line] {
-        let count = consumers.count(where: \.isLink)
-        guard count > 0 else { return others(consumers) }
-        var lines = count == consumers.count ? [] : others(consumers.filter { !$0.isLink }) + [.empty]
+        let linkCount = consumers.count(where: \.isLink)
+        guard linkCount > 0 else { return others(consumers) }
+        var lines = linkCount == consumers.count ? [] : others(consumers.filter { !$0.isLink }) + [.empty]
         lines.append(.row(cells("AMQP 1.0 LINK", "CREDIT", "COUNT", "USER", "CLIENT"), .dim, nil))
         lines += (links?.found ?? []).map(line)
-        let missing = count - (links?.found.count ?? 0)
-        if missing > 0 {
-            lines.append(.row("\(missing.counting("link")): \(whyUnknown(links))", .dim, nil))
+        let unknownLinkCount = linkCount - (links?.found.count ?? 0)
+        if unknownLinkCount > 0 {
+            lines.append(.row("\(unknownLinkCount.counting("link")): \(whyUnknown(links))", .dim, nil))
         }
         return lines
     }

@@ -12,12 +12,12 @@ struct MemberLag: Hashable, Sendable {
 
     /// The members that lag: first those that do not answer, then those that are furthest behind.
     static func all(_ replicas: [ReplicaStatus]) -> [MemberLag] {
-        guard let commit = replicas.first(where: { $0.state == "leader" })?.commitIndex else { return [] }
+        guard let commitIndex = replicas.first(where: { $0.state == "leader" })?.commitIndex else { return [] }
         return replicas.compactMap { replica in
-            guard replica.isUp, let written = replica.lastWritten else {
+            guard replica.isUp, let lastWritten = replica.lastWritten else {
                 return MemberLag(node: replica.node, entries: nil)
             }
-            let entries = max(0, commit) - max(0, written)
+            let entries = max(0, commitIndex) - max(0, lastWritten)
             return entries >= leastEntries ? MemberLag(node: replica.node, entries: entries) : nil
         }.sorted { $0.entries ?? .max > $1.entries ?? .max }
     }

@@ -26,11 +26,15 @@ private struct NewQueue {
         if type != .classic, fields[.autoDelete].isOn {
             throw Form.Problem(.autoDelete, "a \(type) queue cannot be auto-delete")
         }
-        let declared = type == .classic && !namesClassic ? nil : type
+        let declaredType = type == .classic && !namesClassic ? nil : type
         var arguments: [String: JSONValue] = [:]
-        for key in [FieldKey.deadLetterQueue, .maxLength, .messageTTL]
-        where type == .stream && (key == .deadLetterQueue ? fields[key].isOn : !fields[key].text.isEmpty) {
-            throw Form.Problem(key, "a stream has none; set x-max-age or x-max-length-bytes in the arguments")
+        if type == .stream {
+            for key in [FieldKey.deadLetterQueue, .maxLength, .messageTTL] {
+                let isSet = key == .deadLetterQueue ? fields[key].isOn : !fields[key].text.isEmpty
+                if isSet {
+                    throw Form.Problem(key, "a stream has none; set x-max-age or x-max-length-bytes in the arguments")
+                }
+            }
         }
         if let length = try Self.number(fields[.maxLength], of: "messages") {
             // The default, drop-head, would discard messages that their publishers believe were delivered.
@@ -57,12 +61,13 @@ private struct NewQueue {
                 ? ["x-delivery-limit": .integer(QueueBehaviour.unreachableDeliveryLimit)] : [:]
             deadLetters = (
                 QueueID(vhost: id.vhost, name: name),
-                QueueSettings(durable: true, autoDelete: false, type: declared, arguments: noLimit)
+                QueueSettings(durable: true, autoDelete: false, type: declaredType, arguments: noLimit)
             )
         }
         arguments.merge(try Form.arguments(fields[.arguments].text, field: .arguments, known: .queueArguments)) { $1 }
         settings = QueueSettings(
-            durable: fields[.durable].isOn, autoDelete: fields[.autoDelete].isOn, type: declared, arguments: arguments)
+            durable: fields[.durable].isOn, autoDelete: fields[.autoDelete].isOn, type: declaredType,
+            arguments: arguments)
     }
 
     private static func number(_ field: Form.Field, of unit: String) throws(Form.Problem) -> Int? {
@@ -76,19 +81,21 @@ private struct NewQueue {
     /// Describes everything that is created. Empty for a plain queue.
     var sentences: [String] {
         guard deadLetters != nil || !settings.arguments.isEmpty else { return [] }
-        let first = "Creates \(id.name) with \(Form.text(of: settings.arguments))."
-        guard let deadLetters else { return [first] }
+        let queueSentence = "Creates \(id.name) with \(Form.text(of: settings.arguments))."
+        guard let deadLetters else { return [queueSentence] }
         let limit = deadLetters.settings.arguments["x-delivery-limit"].map { ", with x-delivery-limit=\($0)" } ?? ""
-        return [first, "Creates \(deadLetters.id.name) for its rejected and expired messages\(limit)."]
+        return [queueSentence, "Creates \(deadLetters.id.name) for its rejected and expired messages\(limit)."]
     }
 
     var mutation: Mutation {
-        let plain = Mutation.declareQueue(id, settings)
-        guard let (dead, deadSettings) = deadLetters else { return plain }
+        let declaration = Mutation.declareQueue(id, settings)
+        guard let (deadLetterID, deadLetterSettings) = deadLetters else { return declaration }
         return Mutation(
-            words: plain.words, target: id, changes: [.declareQueue(dead, deadSettings)] + plain.changes,
-            logged: plain.logged.merging(["dead_letter_queue": .string(dead.name)]) { $1 }, request: settings,
-            readBlastRadius: plain.readBlastRadius,
+            words: declaration.words, target: id,
+            changes: [.declareQueue(deadLetterID, deadLetterSettings)] + declaration.changes,
+            logged: declaration.logged.merging(["dead_letter_queue": .string(deadLetterID.name)]) { $1 },
+            request: settings,
+            readBlastRadius: declaration.readBlastRadius,
             perform: { [id] context throws(EndpointError) in
                 // A queue's arguments cannot be changed, so if the queue exists, do not create its dead-letter queue
                 // either.
@@ -98,11 +105,11 @@ private struct NewQueue {
                         reason: "\(id.name) already exists; a policy can give it a dead-letter exchange")
                 }
                 // The dead-letter queue is declared first, so that every dead letter has a target.
-                if try await context.endpoint.existingQueue(dead) == nil {
-                    _ = try await Mutation.declareQueue(dead, deadSettings).perform(context)
+                if try await context.endpoint.existingQueue(deadLetterID) == nil {
+                    _ = try await Mutation.declareQueue(deadLetterID, deadLetterSettings).perform(context)
                 }
-                return try await plain.perform(context)
-            }, evidence: plain.evidence, creates: plain.creates)
+                return try await declaration.perform(context)
+            }, evidence: declaration.evidence, creates: declaration.creates)
     }
 }
 
@@ -115,10 +122,10 @@ extension Form {
         // RabbitMQ applies it to a declaration without a type, so "classic" must be explicit. In RabbitMQ 4 every vhost
         // has a default type, even if the broker does not report it.
         let isRabbitMQ4 = endpoint?.product == .rabbitMQ && endpoint?.isAtLeast(4, 0) == true
-        let withDefaultType = vhosts.filter { $0.defaultQueueType != nil }.map(\.name)
+        let vhostsWithDefaultType = vhosts.filter { $0.defaultQueueType != nil }.map(\.name)
         @Sendable func queue(_ fields: [Field]) throws(Problem) -> NewQueue {
             try NewQueue(
-                fields, namesClassic: isRabbitMQ4 || withDefaultType.contains(name: fields[.vhost].text),
+                fields, namesClassic: isRabbitMQ4 || vhostsWithDefaultType.contains(name: fields[.vhost].text),
                 isRabbitMQ: endpoint?.product == .rabbitMQ)
         }
         return Form(
@@ -170,8 +177,8 @@ extension PanelContext {
         if let (key, _) = texts.first(where: { !Form.Field.holds($0.text) }) {
             throw Form.Problem(key, "it has a control character, or is too long")
         }
-        var filled = texts.map { Form.Field.text($0.key, $0.text) }
-        filled += [
+        var filledFields = texts.map { Form.Field.text($0.key, $0.text) }
+        filledFields += [
             .flag(.deadLetterQueue, order.hasDeadLetterQueue), .flag(.durable, order.isDurable),
             .flag(.autoDelete, order.isAutoDelete),
         ]
@@ -180,9 +187,9 @@ extension PanelContext {
             guard types.contains(type) else {
                 throw Form.Problem(.type, "this broker has \(types.joined(separator: " and ")) queues")
             }
-            filled.append(.choice(.type, types, type))
+            filledFields.append(.choice(.type, types, type))
         }
-        form.fields = filled + form.fields.filter { field in !filled.contains { $0.key == field.key } }
+        form.fields = filledFields + form.fields.filter { field in !filledFields.contains { $0.key == field.key } }
         guard case .change(let mutation) = try form.make(form.fields) else {
             preconditionFailure("the form that declares a queue has no second step")
         }

@@ -22,17 +22,17 @@ struct PaneGrid {
         var spareRows = size.rows - heights.reduce(0, +)
         guard spareRows >= 0 else { return nil }
         // Hand out the remaining rows one at a time, each to the shortest band that is still truncated.
-        while spareRows > 0,
-            let place = bands.indices.filter({ heights[$0] < bands[$0].rows }).min(by: { heights[$0] < heights[$1] })
-        {
-            heights[place] += 1
+        while spareRows > 0 {
+            let truncatedBands = bands.indices.filter { heights[$0] < bands[$0].rows }
+            guard let shortestBand = truncatedBands.min(by: { heights[$0] < heights[$1] }) else { break }
+            heights[shortestBand] += 1
             spareRows -= 1
         }
         for (band, height) in zip(bands, heights) {
             let spareWidth = Rect(column: 0, row: 0, columns: size.columns - band.width, rows: 0)
             var column = 0
-            for (place, (pane, neededWidth)) in band.panes.enumerated() {
-                let width = neededWidth + spareWidth.share(place, of: band.panes.count).columns
+            for (index, (pane, neededWidth)) in band.panes.enumerated() {
+                let width = neededWidth + spareWidth.share(index, of: band.panes.count).columns
                 areas[pane] = Rect(column: column, row: rows, columns: width, rows: height)
                 column += width
             }
@@ -54,8 +54,12 @@ struct PaneGrid {
         var bands: [Band] = []
         for pane in QueuePane.allCases {
             let lines = pane.detail(state).lines
-            let neededWidth = min(width, 4 + lines.reduce(TextWidth.of(pane.title(state)) + 2) { max($0, $1.width) })
-            var band = bands.last.map { $0.width + neededWidth <= width } == true ? bands.removeLast() : Band()
+            let titleWidth = TextWidth.of(pane.title(state)) + 2
+            let contentWidth = lines.reduce(titleWidth) { max($0, $1.width) }
+            // The border and its padding take four columns and two rows.
+            let neededWidth = min(width, contentWidth + 4)
+            let fitsInLastBand = bands.last.map { $0.width + neededWidth <= width } == true
+            var band = fitsInLastBand ? bands.removeLast() : Band()
             band.panes.append((pane, neededWidth))
             band.rows = max(band.rows, lines.count + 2)
             bands.append(band)

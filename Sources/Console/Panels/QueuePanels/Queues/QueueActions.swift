@@ -80,50 +80,53 @@ extension PanelContext {
     /// are left out.
     private func bulkQuestion(_ change: QueueChange, _ checks: [QueueCheck]) -> BulkDialog {
         func refusal(_ queue: QueueInfo) -> String? { checks.compactMap { $0.refusal(queue, self) }.first }
-        let all = markedRows.compactMap(\.queue)
-        let marked = all.filter { refusal($0) == nil }
-        let leftOut = all.first { refusal($0) != nil }
-        let ready = marked.reduce(0) { $0.addingReportingOverflow($1.messagesReady ?? 0).partialValue }
-        let unacked = marked.reduce(0) { $0.addingReportingOverflow($1.messagesUnacknowledged ?? 0).partialValue }
-        let uncountedQueues = marked.count { both($0.messagesReady, $0.messagesUnacknowledged) == nil }
+        let markedQueues = markedRows.compactMap(\.queue)
+        let eligibleQueues = markedQueues.filter { refusal($0) == nil }
+        let firstRefused = markedQueues.first { refusal($0) != nil }
+        let ready = eligibleQueues.reduce(0) { $0.addingReportingOverflow($1.messagesReady ?? 0).partialValue }
+        let unacked = eligibleQueues.reduce(0) {
+            $0.addingReportingOverflow($1.messagesUnacknowledged ?? 0).partialValue
+        }
+        let uncountedQueues = eligibleQueues.count { both($0.messagesReady, $0.messagesUnacknowledged) == nil }
         func figure(_ count: Int) -> String { (uncountedQueues > 0 ? "at least " : "") + count.grouped }
-        func words(_ count: Int) -> String { count.counting("queue") }
-        let count = words(marked.count)
+        func queuesText(_ count: Int) -> String { count.counting("queue") }
+        let count = queuesText(eligibleQueues.count)
         let loss =
             change == .purge
             ? "Purges \(figure(ready)) ready; \(figure(unacked)) unacked stay"
             : "Deletes the queues with \(figure(ready)) ready and \(figure(unacked)) unacked"
-        let held = marked.reduce(0) { $0 &+ $1.heldBack }
-        var others = BlastRadius.sentences(heldBack: held, isPurge: change == .purge)
-        if let leftOut, let reason = refusal(leftOut) {
-            let rest = all.count - marked.count - 1
-            let more = rest > 0 ? ", and \(rest.grouped) more" : ""
-            others.append("Left out: \(leftOut.name) (\(reason))\(more).")
+        let heldBackCount = eligibleQueues.reduce(0) { $0 &+ $1.heldBack }
+        var extraSentences = BlastRadius.sentences(heldBack: heldBackCount, isPurge: change == .purge)
+        if let firstRefused, let reason = refusal(firstRefused) {
+            let otherRefusedCount = markedQueues.count - eligibleQueues.count - 1
+            let more = otherRefusedCount > 0 ? ", and \(otherRefusedCount.grouped) more" : ""
+            extraSentences.append("Left out: \(firstRefused.name) (\(reason))\(more).")
         }
         // On a broker with many queues, a row may have only its counts. Such a queue might be a stream, or hold delayed
         // messages.
-        let unchecked = marked.count { monitor.hasOnlyCounts(of: $0.id) }
-        let hasManyMessages = ready &+ unacked &+ held > BlastRadius.typedNameLimit
+        let uncheckedCount = eligibleQueues.count { monitor.hasOnlyCounts(of: $0.id) }
+        let hasManyMessages = ready &+ unacked &+ heldBackCount > BlastRadius.typedNameLimit
         let typingReason: String? =
             if uncountedQueues > 0 {
-                "No message count for \(words(uncountedQueues))"
+                "No message count for \(queuesText(uncountedQueues))"
             } else if hasManyMessages {
                 "Many messages"
-            } else if unchecked > 0 {
-                "\(words(unchecked)) not checked yet"
+            } else if uncheckedCount > 0 {
+                "\(queuesText(uncheckedCount)) not checked yet"
             } else {
                 nil
             }
-        let ids = marked.map(\.id)
-        let plain = BulkDialog.Variant(mutations: ids.map { change.mutation($0) }, typingReason: typingReason) {
-            [others] age in ["\(loss) (as listed \(age) ago)."] + others
+        let ids = eligibleQueues.map(\.id)
+        let withoutCopies = BulkDialog.Variant(mutations: ids.map { change.mutation($0) }, typingReason: typingReason) {
+            [extraSentences] age in ["\(loss) (as listed \(age) ago)."] + extraSentences
         }
         let verb = change.rawValue.capitalizedFirst
         var question = BulkDialog(
-            "\(verb) \(count)?", button: verb, plain,
-            keepingCopies: keepingCopies(change, marked, leftOut: Array(others.suffix(leftOut == nil ? 0 : 1))),
+            "\(verb) \(count)?", button: verb, withoutCopies,
+            keepingCopies: keepingCopies(
+                change, eligibleQueues, leftOut: Array(extraSentences.suffix(firstRefused == nil ? 0 : 1))),
             listedAt: monitor.queuesCountedAt, at: now)
-        question.objects = marked.map { queue in
+        question.objects = eligibleQueues.map { queue in
             "\(queue.name) in vhost \(queue.vhost): \(queue.messagesReady.map(\.grouped) ?? "an unknown number") ready"
         }
         return question

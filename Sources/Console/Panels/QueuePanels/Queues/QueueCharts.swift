@@ -8,14 +8,14 @@ package enum QueueCharts {
     package static func all(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] {
         let points = monitor.history.queue(ref.id)
         // Leave the points that have only message counts out of the rate chart.
-        let rated = points.filter { !$0.hasOnlyCounts }
+        let ratePoints = points.filter { !$0.hasOnlyCounts }
         return [
             TimeChart(
                 "Messages", subject: .queue(ref.id),
                 [
-                    .init("in", .publish, rated, at: \.time, { $0.rate(\.publish) }),
-                    .init("out", .deliver, rated, at: \.time, { $0.rate(\.deliver) }),
-                    .init("acked", .ack, rated, at: \.time, { $0.rate(\.ack) }),
+                    .init("in", .publish, ratePoints, at: \.time, { $0.rate(\.publish) }),
+                    .init("out", .deliver, ratePoints, at: \.time, { $0.rate(\.deliver) }),
+                    .init("acked", .ack, ratePoints, at: \.time, { $0.rate(\.ack) }),
                 ]),
             TimeChart("Backlog", [.init("ready", .depth, points, at: \.time, \.ready, .count)]),
             TimeChart("Unacked", [.init("unacked", .unacked, points, at: \.time, \.unacknowledged, .count)]),

@@ -14,7 +14,8 @@ struct QueueCheck: Sendable {
         Precondition { state in
             let queues = state.actsOnMarks ? state.markedRows.compactMap(\.queue) : state.knownQueue.map { [$0] } ?? []
             let reasons = queues.map { refusal($0, state) }
-            return reasons.contains(nil) ? nil : reasons.first ?? nil
+            let anyQueuePasses = reasons.contains(nil)
+            return anyQueuePasses ? nil : reasons.first ?? nil
         }
     }
 
@@ -32,10 +33,10 @@ struct QueueCheck: Sendable {
     /// Checks both the queue's state and the list of nodes, because either may be out of date. A drained node counts as
     /// down, because it has stopped its members.
     static let hasMajority = QueueCheck { queue, state in
-        let down = (state.monitor.nodes.value ?? []).filter { $0.running == false || $0.beingDrained == true }.map(
+        let downNodes = (state.monitor.nodes.value ?? []).filter { $0.running == false || $0.beingDrained == true }.map(
             \.name)
         let members = Set(queue.members ?? [])
-        let isMinority = !members.isEmpty && members.subtracting(down).count <= members.count / 2
+        let isMinority = !members.isEmpty && members.subtracting(downNodes).count <= members.count / 2
         return isMinority || queue.state == "minority" ? "the queue is unavailable: most of its members are down" : nil
     }
 

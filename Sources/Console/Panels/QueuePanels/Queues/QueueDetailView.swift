@@ -21,19 +21,19 @@ enum QueueDetailView {
                 state.problem.map { RowDescription(text: $0, role: .critical) } ?? state.targetWords
                 ?? RowDescription(row)
             // A narrow box keeps two lines for the sentence, so that the boxes do not move when the sentence changes.
-            let sentence = max(whole.columns < 120 ? 2 : 1, words.lines(width: whole.columns - 4, limit: 2).count)
+            let sentenceRows = max(whole.columns < 120 ? 2 : 1, words.lines(width: whole.columns - 4, limit: 2).count)
             let summaryRows =
                 switch whole.rows {
-                case 14...: 4 + sentence
+                case 14...: 4 + sentenceRows
                 case 9...: 5
                 default: 3
                 }
             summary = whole.top(summaryRows)
-            let rest = whole.below(summary.rows)
-            let minChartRows = whole.rows >= 18 ? max(5, rest.rows / 3) : 0
-            grid = minChartRows == 0 ? nil : PaneGrid(state, in: rest.below(minChartRows).size)
-            charts = rest.top(grid.map { rest.rows - $0.rows } ?? minChartRows)
-            panes = rest.below(charts.rows)
+            let belowSummary = whole.below(summary.rows)
+            let minChartRows = whole.rows >= 18 ? max(5, belowSummary.rows / 3) : 0
+            grid = minChartRows == 0 ? nil : PaneGrid(state, in: belowSummary.below(minChartRows).size)
+            charts = belowSummary.top(grid.map { belowSummary.rows - $0.rows } ?? minChartRows)
+            panes = belowSummary.below(charts.rows)
         }
 
         func box(of pane: QueuePane) -> Rect {
@@ -118,10 +118,11 @@ enum QueueDetailView {
     private static func drawTabs(_ state: any PanelContext, in area: Rect, _ canvas: inout Canvas) {
         let hint = state.isSnapshot ? nil : "\(state.keyName(of: .nextPane)): next section"
         TitledBox("", note: hint, isFocused: true).drawBorder(in: area, &canvas)
-        var tabs: [(String, ThemeRole)] = QueuePane.allCases.map {
+        var tabs: [Phrase] = QueuePane.allCases.map {
             $0 == state.queuePane ? ("[\($0.title(state))]", .title) : ($0.title(state), .dim)
         }
-        if tabs.reduce(4, { $0 + TextWidth.of($1.0) + 2 }) > area.columns { tabs.removeAll { $0.1 == .dim } }
+        let neededWidth = tabs.reduce(4) { $0 + TextWidth.of($1.text) + 2 }
+        if neededWidth > area.columns { tabs.removeAll { $0.role == .dim } }
         canvas.putInBorder(tabs, column: 2, row: area.row, of: area)
     }
 
@@ -129,17 +130,19 @@ enum QueueDetailView {
         _ pane: QueuePane, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
     ) {
         let lines = pane.detail(state).lines
-        let isOpen = pane == state.queuePane
+        let isActive = pane == state.queuePane
         let cursor = state.queues.detail
-        let top = isOpen ? cursor.top(height: area.rows, count: lines.count) : 0
-        for (place, line) in lines.dropFirst(top).prefix(area.rows).enumerated() {
-            let row = Rect(column: area.column, row: area.row + place, columns: area.columns, rows: 1)
-            let hidden = lines.count - top - area.rows
-            if place == area.rows - 1, hidden > 0, !(isOpen && cursor.line == top + place) {
-                canvas.put("… and \(hidden + 1) more", .dim, column: area.column + 2, row: row.row)
+        let top = isActive ? cursor.top(height: area.rows, count: lines.count) : 0
+        for (offset, line) in lines.dropFirst(top).prefix(area.rows).enumerated() {
+            let row = Rect(column: area.column, row: area.row + offset, columns: area.columns, rows: 1)
+            let hiddenCount = lines.count - top - area.rows
+            let hasCursor = isActive && cursor.line == top + offset
+            // The last row counts the lines that do not fit, including the one that it replaces.
+            if offset == area.rows - 1, hiddenCount > 0, !hasCursor {
+                canvas.put("… and \(hiddenCount + 1) more", .dim, column: area.column + 2, row: row.row)
                 continue
             }
-            let isSelected = isOpen && !state.isSnapshot && top + place == cursor.line
+            let isSelected = hasCursor && !state.isSnapshot
             ObjectDetailView.draw(line, isOld: state.showsOldFigures, isSelected: isSelected, in: row, &canvas)
         }
     }

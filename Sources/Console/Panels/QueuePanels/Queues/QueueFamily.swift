@@ -24,31 +24,45 @@ struct QueueFamily: Sendable {
 
     /// Folds queues such as `orders.retry` and `orders.dlq` into the row of `orders`, if that queue is listed.
     static func fold(_ rows: [Row<QueueRow>], _ context: QueueContext) -> [Row<QueueRow>] {
-        let listed = Set(rows.map(\.item.id))
+        let listedIDs = Set(rows.map(\.item.id))
         var families: [QueueID: QueueFamily] = [:]
-        let heads = rows.filter { row in
-            let id = row.item.id
-            let words = row.item.id.name.split { ".-_:".contains($0) }
-            for word in words.dropFirst() where retryWords.contains(word) || deadWords.contains(word) {
-                let head = QueueID(vhost: id.vhost, name: String(id.name[..<word.startIndex].dropLast()))
-                guard listed.contains(head) else { continue }
-                if words.last.map(deadWords.contains) == true || deadWords.contains(word) {
-                    families[head, default: QueueFamily()].deadLetters.append(row.item)
-                } else {
-                    families[head, default: QueueFamily()].retries.append(row.item)
-                }
-                return false
+        var remainingRows: [Row<QueueRow>] = []
+        for row in rows {
+            guard let (workQueue, holdsDeadLetters) = membership(of: row.item.id, among: listedIDs) else {
+                remainingRows.append(row)
+                continue
             }
-            return true
+            if holdsDeadLetters {
+                families[workQueue, default: QueueFamily()].deadLetters.append(row.item)
+            } else {
+                families[workQueue, default: QueueFamily()].retries.append(row.item)
+            }
         }
-        return heads.map { head in
-            guard let family = families[head.item.id] else { return head }
-            var row = head
-            row.item = QueueRow(head.item.queue, context, family: family)
+        return remainingRows.map { remainingRow in
+            guard let family = families[remainingRow.item.id] else { return remainingRow }
+            var row = remainingRow
+            row.item = QueueRow(remainingRow.item.queue, context, family: family)
             // A problem of a folded queue must not be hidden.
-            if let worst = ([head.item] + family.members).map(\.severity).max(), worst > .info { row.role = worst.role }
+            if let worstSeverity = ([remainingRow.item] + family.members).map(\.severity).max(), worstSeverity > .info {
+                row.role = worstSeverity.role
+            }
             return row
         }
+    }
+
+    /// Finds the listed work queue that a retry or dead-letter queue is named after; nil for any other queue.
+    private static func membership(
+        of id: QueueID, among listedIDs: Set<QueueID>
+    ) -> (workQueue: QueueID, holdsDeadLetters: Bool)? {
+        let words = id.name.split { ".-_:".contains($0) }
+        for word in words.dropFirst() where retryWords.contains(word) || deadWords.contains(word) {
+            let nameBeforeSeparator = id.name[..<word.startIndex].dropLast()
+            let workQueue = QueueID(vhost: id.vhost, name: String(nameBeforeSeparator))
+            guard listedIDs.contains(workQueue) else { continue }
+            let endsWithDeadWord = words.last.map(deadWords.contains) == true
+            return (workQueue, endsWithDeadWord || deadWords.contains(word))
+        }
+        return nil
     }
 }
 
@@ -56,10 +70,9 @@ extension Column<QueueRow> {
     /// A column with the total ready messages of the folded queues that `members` returns.
     static func folded(_ title: String, _ meaning: String, _ members: @escaping Read<[QueueRow]?>) -> Self {
         let ready: Read<Int?> = { row in
-            members(row).flatMap {
-                $0.isEmpty || $0.contains { $0.queue.messagesReady == nil }
-                    ? nil : $0.compactMap(\.queue.messagesReady).saturatedSum
-            }
+            guard let queues = members(row), !queues.isEmpty else { return nil }
+            let counts = queues.compactMap(\.queue.messagesReady)
+            return counts.count == queues.count ? counts.saturatedSum : nil
         }
         return count(title, 5, 0, meaning, ready).dimmedIfZero.written {
             members($0)?.isEmpty == false ? Figures.count(ready($0)) : ""

@@ -15,8 +15,8 @@ struct QueueMembers {
         self.queue = queue
         self.detail = detail
         let leader = queue.leader ?? queue.node
-        let others = (queue.members ?? queue.mirrors ?? []).filter { $0 != leader }.sorted()
-        nodes = [leader].compactMap { $0 } + others
+        let followers = (queue.members ?? queue.mirrors ?? []).filter { $0 != leader }.sorted()
+        nodes = [leader].compactMap { $0 } + followers
     }
 
     /// A table with one line for each member.
@@ -47,13 +47,13 @@ struct QueueMembers {
     }
 
     private func replicaLines(_ replicas: [ReplicaStatus]) -> [ObjectDetail.Line] {
-        let lagging = MemberLag.all(replicas).map(\.node)
+        let laggingNodes = MemberLag.all(replicas).map(\.node)
         return table(
             ["MEMBER", "ROLE", "TERM", "LOG", "WRITTEN", "COMMIT", "APPLIED", "SNAPSHOT"],
             replicas.map { replica in
                 let role = replica.state == "leader" ? "LEADER" : replica.state ?? Figures.notProvided
                 let isOnline = replica.isUp && queue.online?.contains(replica.node) ?? true
-                let isBehind = lagging.contains(replica.node)
+                let isBehind = laggingNodes.contains(replica.node)
                 let figures = [
                     replica.term, replica.lastLogIndex, replica.lastWritten, replica.commitIndex, replica.lastApplied,
                     replica.snapshotIndex,

@@ -17,14 +17,16 @@ struct QueueMessages {
             add("delivery limit", Self.limit(queue, endpoint))
             if let retry = queue.delayedRetry { add("delayed retry", Self.words(retry: retry)) }
         }
-        if let delayed = queue.messagesDelayed, delayed > 0 { add("delayed", count: delayed, Self.retryTimes(queue)) }
-        if let dead = queue.messagesDeadLettered, dead > 0 {
+        if let delayedCount = queue.messagesDelayed, delayedCount > 0 {
+            add("delayed", count: delayedCount, Self.retryTimes(queue))
+        }
+        if let deadLetterCount = queue.messagesDeadLettered, deadLetterCount > 0 {
             let note = "not yet confirmed via \(queue.deadLetterTarget)"
-            add("dead letters", count: dead, note, queue.hasDeadLetterBacklog ? .warning : .text)
+            add("dead letters", count: deadLetterCount, note, queue.hasDeadLetterBacklog ? .warning : .text)
         }
         add("ready", count: queue.messagesReady, "")
-        if let returned = queue.messagesReturned, returned > 0 {
-            add("  returned", count: returned, "delivered before; they go first")
+        if let returnedCount = queue.messagesReturned, returnedCount > 0 {
+            add("  returned", count: returnedCount, "delivered before; they go first")
         }
         for (priority, count) in queue.priorities { add("  priority \(priority)", count: count, "") }
         add("unacked", count: queue.messagesUnacknowledged, "")
@@ -32,7 +34,7 @@ struct QueueMessages {
 
     private mutating func add(_ label: String, count: Int?, _ note: String, _ role: ThemeRole = .text) {
         let figure = TextWidth.padLeft(count.map(\.grouped) ?? Figures.notProvided, 7)
-        add(label, note.isEmpty ? figure : "\(figure)  \(note)", count ?? 0 == 0 ? .dim : role)
+        add(label, note.isEmpty ? figure : "\(figure)  \(note)", (count ?? 0) == 0 ? .dim : role)
     }
 
     private mutating func add(_ label: String, _ text: String, _ role: ThemeRole = .text) {
@@ -44,8 +46,8 @@ struct QueueMessages {
         guard let limit = QueueBehaviour(queue, on: broker).deliveryLimit?.limit else {
             return "none: a message may return forever"
         }
-        let end = queue.deadLetterExchange == nil ? "dropped" : "dead-lettered"
-        return "\(limit.grouped) retries, then the message is \(end)"
+        let fate = queue.deadLetterExchange == nil ? "dropped" : "dead-lettered"
+        return "\(limit.grouped) retries, then the message is \(fate)"
     }
 
     /// Turns a delayed-retry setting such as "all (min: 1000ms, max: 30000ms)" into plain words. Text in any other
@@ -54,13 +56,13 @@ struct QueueMessages {
     private static func words(retry: String) -> String {
         if retry == "disabled" { return "off" }
         guard let match = retry.wholeMatch(of: /(\w+) \(min: (\d+)ms, max: (\d+)ms\)/),
-            let (least, most) = both(Int(match.2), Int(match.3))
+            let (minDelay, maxDelay) = both(Int(match.2), Int(match.3))
         else { return retry }
-        let times = (least == most ? [least] : [least, most]).map { Figures.age(.milliseconds($0)) }
-        let returns = [
+        let times = (minDelay == maxDelay ? [minDelay] : [minDelay, maxDelay]).map { Figures.age(.milliseconds($0)) }
+        let triggers = [
             "all": "every return", "failed": "a failed delivery", "returned": "a return that is not a failure",
         ]
-        return "\(times.joined(separator: " to ")) after \(returns[String(match.1)] ?? String(match.1))"
+        return "\(times.joined(separator: " to ")) after \(triggers[String(match.1)] ?? String(match.1))"
     }
 
     private static func retryTimes(_ queue: QueueInfo) -> String {
@@ -76,10 +78,11 @@ extension QueueInfo {
     /// The number of messages that are neither ready nor unacked: a quorum queue's delayed messages and dead letters.
     /// It is computed from the total, ready and unacked counts, because every queue listing has those.
     var heldBack: Int {
-        guard self.type == .quorum || self.type == nil, let all = self.messages, let ready = self.messagesReady,
+        guard self.type == .quorum || self.type == nil, let total = self.messages, let ready = self.messagesReady,
             let unacked = self.messagesUnacknowledged
         else { return 0 }
-        return [ready, unacked].reduce(max(0, all)) { max(0, $0 - max(0, $1)) }
+        let notReady = max(0, max(0, total) - max(0, ready))
+        return max(0, notReady - max(0, unacked))
     }
 
     /// The counts of delayed messages and dead letters for the line above the charts. Counts of 0 are omitted.
@@ -95,7 +98,8 @@ extension QueueInfo {
     /// keeps changing.
     var hasDeadLetterBacklog: Bool {
         guard let count = self.messagesDeadLettered, count > 0 else { return false }
-        return count > Self.deadLetterPrefetch || self.messagesDetails?.rate ?? 0 == 0
+        let isLengthConstant = (self.messagesDetails?.rate ?? 0) == 0
+        return count > Self.deadLetterPrefetch || isLengthConstant
     }
 
     var deadLetterExchange: String? { QueueRules(self).deadLetterExchange }

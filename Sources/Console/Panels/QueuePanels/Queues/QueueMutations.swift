@@ -136,12 +136,12 @@ extension Undo {
                     type: $0.type ?? "direct", durable: $0.durable ?? true, autoDelete: true,
                     internal: $0.internal ?? false, arguments: $0.arguments))
         }
-        let others = exchanges.isEmpty ? "" : ", \(exchanges.count.counting("auto-delete exchange"))"
+        let exchangesText = exchanges.isEmpty ? "" : ", \(exchanges.count.counting("auto-delete exchange"))"
         return Undo(
             target: queue.id, hint: "declares it again",
             question: "Declare \(queue.name) again?", button: "Declare",
             sentences: [
-                "Restores the queue\(others) and \(bindings.count.counting("binding")).",
+                "Restores the queue\(exchangesText) and \(bindings.count.counting("binding")).",
                 "Its messages are gone, and its consumers must subscribe again.",
             ], steps: [.restoreQueue(queue.id, settings)] + declarations + bindings.map(Mutation.bind),
             refusal: queue.exclusive == true

@@ -23,6 +23,7 @@ struct QueuePager: ListArranger {
         localOrder(state.queues.order) ?? order(of: state.pageRequest)
     }
 
+    /// Returns `order` if the console must sort by it, and nil if the broker does.
     private func localOrder(_ order: ListOrder?) -> ListOrder? {
         order.flatMap { $0.key < Self.fields.count ? nil : $0 }
     }
@@ -38,7 +39,8 @@ struct QueuePager: ListArranger {
 
     func arrange(_ rows: inout [ObjectRow], _ order: inout ListOrder?, _ listing: Listing, _ monitor: MonitorState) {
         guard let local = localOrder(order), let column = listing.sortKeys[local.key].column else {
-            return order = self.order(of: monitor.listedQueues)
+            order = self.order(of: monitor.listedQueues)
+            return
         }
         rows = listing.columns[column].sorted(rows, descending: local.isDescending)
     }
@@ -57,10 +59,11 @@ struct QueuePager: ListArranger {
     }
 
     func request(turning step: Int, _ state: any PanelContext) -> QueuePageRequest? {
+        guard let page = state.monitor.queues.value else { return nil }
         // If the requested page no longer exists, the broker sends the first page or an empty one.
-        guard let page = state.monitor.queues.value,
-            page.page == state.pageRequest.page || state.pageRequest.page > page.pageCount
-        else { return nil }
+        let isRequestedPageGone = state.pageRequest.page > page.pageCount
+        let hasRequestedPageArrived = page.page == state.pageRequest.page
+        guard hasRequestedPageArrived || isRequestedPageGone else { return nil }
         var request = state.pageRequest
         request.page = min(page.page + step, page.pageCount)
         return request.page >= 1 && request.page != page.page ? request : nil
@@ -101,25 +104,26 @@ struct QueuePager: ListArranger {
             parts.append(
                 (list.panel.count(isLocal ? list.rows.count : scope.filtered, of: scope.total), .title))
         } else {
-            let first = (page.page - 1) * page.pageSize + 1
-            let range = "\(first.grouped)–\((first + scope.loaded - 1).grouped)"
+            let firstRow = (page.page - 1) * page.pageSize + 1
+            let range = "\(firstRow.grouped)–\((firstRow + scope.loaded - 1).grouped)"
             parts.append(("\(range) of \(scope.filtered.grouped) queues", .title))
             parts.append(("page \(page.page)/\(page.pageCount)", .dim))
         }
         if page.isUnsorted {
-            let sorted = scope.isWhole ? "sorted locally" : "only this page is sorted"
-            parts.append(("\(sorted): the broker could not sort", .warning))
+            let sortNote = scope.isWhole ? "sorted locally" : "only this page is sorted"
+            parts.append(("\(sortNote): the broker could not sort", .warning))
         }
         if localOrder(list.order) != nil, !scope.isWhole { parts.append(("only this page is sorted", .warning)) }
         if state[QueuesPanel.self].isFolded { parts.append(("folded", .badge)) }
-        let counted = state.monitor.counted
+        let countedQueues = state.monitor.counted
         if !list.filter.isEmpty {
             parts.append((filter.isEmpty ? "filter \(list.filter)" : filter.words, .badge))
-            if counted.map({ $0.filter != list.filter }) ?? isLocal, !scope.isWhole {
+            let filtersOnlyThisPage = countedQueues.map { $0.filter != list.filter } ?? isLocal
+            if filtersOnlyThisPage, !scope.isWhole {
                 parts.append(("\(list.rows.count.grouped) on this page match", .warning))
             }
         }
-        parts += counted?.summary(state) ?? []
+        parts += countedQueues?.summary(state) ?? []
         if state.monitor.wantedQueues != state.monitor.listedQueues, state.monitor.queues.error == nil {
             parts.append(("loading …", .dim))
         }

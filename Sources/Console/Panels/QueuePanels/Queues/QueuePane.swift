@@ -92,8 +92,8 @@ package enum QueuePane: String, CaseIterable, Sendable {
         // box cuts them all at the same column.
         let lines = TextTable.lines(rows, figures: 1..<2).map { TextWidth.cutEnd($0, room) }
         let width = lines.widest { $0 }
-        return lines.map { TextWidth.padRight($0, width) }.enumerated().map {
-            .row($1, $0 == 0 ? .dim : .text, links[$0])
+        return lines.enumerated().map { index, line in
+            .row(TextWidth.padRight(line, width), index == 0 ? .dim : .text, links[index])
         }
     }
 
@@ -112,7 +112,7 @@ package enum QueuePane: String, CaseIterable, Sendable {
 }
 
 extension PanelContext {
-    var canReadPaths: Bool { !isReplay && monitor.overview.value?.objectTotals.queues ?? 0 <= QueuePath.maxQueues }
+    var canReadPaths: Bool { !isReplay && (monitor.overview.value?.objectTotals.queues ?? 0) <= QueuePath.maxQueues }
 
     /// The pane of the open queue that receives key presses.
     var queuePane: QueuePane { QueuePane.allCases[queues.pane] }

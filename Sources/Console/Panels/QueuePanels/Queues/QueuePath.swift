@@ -31,7 +31,7 @@ struct QueuePath: Sendable {
         self.topology = topology
         self.publishers = publishers
         self.forwarders = forwarders
-        addSources(of: name, isQueue: true, depth: 0, above: [])
+        addSources(of: name, isQueue: true, depth: 0, ancestors: [])
         for source in topology.deadLetterSources(of: name).prefix(Self.maxBranches) {
             add("← dead letters of \(source)\(delay(in: source))", opens: source, isQueue: true)
         }
@@ -41,11 +41,11 @@ struct QueuePath: Sendable {
                 .row("  No publishers are reported. RabbitMQ reports them only with rates_mode = detailed.", .dim, nil))
         }
         add("→ consumer", consumers.compactMap(\.channelDetails), depth: 0)
-        let consuming = forwarders.all.filter { $0.consumes(QueueID(vhost: topology.vhost, name: name)) }
-        for forwarder in consuming.prefix(Self.maxBranches) {
+        let consumingForwarders = forwarders.all.filter { $0.consumes(QueueID(vhost: topology.vhost, name: name)) }
+        for forwarder in consumingForwarders.prefix(Self.maxBranches) {
             add("→", forwarder, "to", forwarder.destination, depth: 0)
         }
-        addFailures(of: name, depth: 0, above: [name])
+        addFailures(of: name, depth: 0, ancestors: [name])
         if let gap = forwarders.gap {
             lines.append(
                 .row("  Shovels and federation links may be missing: \(gap).", .dim, nil))
@@ -82,24 +82,24 @@ struct QueuePath: Sendable {
     private mutating func add(_ label: String, _ channels: [ChannelDetails], depth: Int) {
         let indent = String(repeating: "    ", count: depth)
         for channel in channels.prefix(Self.maxBranches) {
-            let who = [channel.clientTitle, channel.user.map { "as \($0)" }].compactMap { $0 }.joined(separator: " ")
+            let client = [channel.clientTitle, channel.user.map { "as \($0)" }].compactMap { $0 }.joined(separator: " ")
             lines.append(
-                .row("\(indent)\(label) \(who)", .text, channel.name.map { ObjectDetail.Link(opens: .channel($0)) }))
+                .row("\(indent)\(label) \(client)", .text, channel.name.map { ObjectDetail.Link(opens: .channel($0)) }))
         }
         if channels.count > Self.maxBranches {
             lines.append(.row("\(indent)  and \((channels.count - Self.maxBranches).grouped) more", .dim, nil))
         }
     }
 
-    private mutating func addSources(of name: String, isQueue: Bool, depth: Int, above: [String]) {
-        let feeding = forwarders.all.filter {
+    private mutating func addSources(of name: String, isQueue: Bool, depth: Int, ancestors: [String]) {
+        let publishingForwarders = forwarders.all.filter {
             $0.publishes(to: ObjectID(vhost: topology.vhost, name: name), isQueue: isQueue)
         }
-        for forwarder in feeding.prefix(Self.maxBranches) {
+        for forwarder in publishingForwarders.prefix(Self.maxBranches) {
             add("←", forwarder, "from", forwarder.source, depth: depth)
         }
         let bindings = topology.bindings(to: name, isQueue: isQueue)
-        for binding in bindings.prefix(Self.branchLimit(atDepth: depth)) where !above.contains(binding.source) {
+        for binding in bindings.prefix(Self.branchLimit(atDepth: depth)) where !ancestors.contains(binding.source) {
             add(
                 "← exchange \(binding.source)  \(binding.condition)", depth: depth, opens: binding.source,
                 isQueue: false)
@@ -108,16 +108,18 @@ struct QueuePath: Sendable {
                 add("← publisher", publishers[binding.source.exact] ?? [], depth: depth + 1)
             }
             if depth < Self.maxDepth {
-                addSources(of: binding.source, isQueue: false, depth: depth + 1, above: above + [binding.source])
+                addSources(
+                    of: binding.source, isQueue: false, depth: depth + 1, ancestors: ancestors + [binding.source])
             }
         }
-        let more = bindings.count - Self.branchLimit(atDepth: depth)
-        if more > 0 {
-            lines.append(.row(String(repeating: "  ", count: depth) + "← " + more.counting("more binding"), .dim, nil))
+        let hiddenCount = bindings.count - Self.branchLimit(atDepth: depth)
+        if hiddenCount > 0 {
+            lines.append(
+                .row(String(repeating: "  ", count: depth) + "← " + hiddenCount.counting("more binding"), .dim, nil))
         }
     }
 
-    private mutating func addFailures(of name: String, depth: Int, above: [String]) {
+    private mutating func addFailures(of name: String, depth: Int, ancestors: [String]) {
         guard let (exchange, routes) = topology.deadLetterRoutes(of: name) else {
             if depth == 0 {
                 lines.append(.row("→ no dead-letter exchange: rejected and expired messages are dropped", .dim, nil))
@@ -137,8 +139,8 @@ struct QueuePath: Sendable {
             add(
                 "→ dead letters \(verb) to \(target)\(through)\(depth > 0 ? delay(in: name) : "")", depth: depth,
                 opens: target, isQueue: true)
-            if depth < Self.maxDepth, !above.contains(target) {
-                addFailures(of: target, depth: depth + 1, above: above + [target])
+            if depth < Self.maxDepth, !ancestors.contains(target) {
+                addFailures(of: target, depth: depth + 1, ancestors: ancestors + [target])
             }
         }
     }

@@ -161,14 +161,14 @@ enum QueueRows {
     static let historySorts = all.filter(\.shown.isShown).map(\.historySort)
 
     static func rows(_ queues: [QueueInfo], _ state: any PanelContext) -> [Row<QueueRow>] {
-        let selected = state.monitor.queue.value?.id
+        let selectedID = state.monitor.queue.value?.id
         let consumers = state.monitor.queue.value?.consumerDetails
         let context = QueueContext(state)
         let showsVhost = state.monitor.showsVhost || queues.contains { $0.vhost.exact != queues[0].vhost.exact }
         let rows = queues.map { queue in
             var queue = queue
             // Only the detail of the selected queue has consumers.
-            if let consumers, queue.id == selected { queue.consumerDetails = consumers }
+            if let consumers, queue.id == selectedID { queue.consumerDetails = consumers }
             let row = QueueRow(queue, context)
             // The row has no description, because the listing makes one for the selected queue only.
             return Row(
@@ -196,7 +196,9 @@ enum QueueRows {
     ]
 
     private static func features(_ queue: QueueInfo) -> String? {
-        flags.reduce(nil) { $1.isSet(queue) ? ($0 ?? "") + $1.letter : $0 }
+        var letters = ""
+        for flag in flags where flag.isSet(queue) { letters += flag.letter }
+        return letters.isEmpty ? nil : letters
     }
 
     // MARK: Totals and export
@@ -240,9 +242,9 @@ extension RelatedObjects {
     )
         -> Self
     {
-        let loaded = state.monitor.queues.value?.items ?? []
-        let scope = state.monitor.hasAllQueues ? "" : " among \(loaded.count.grouped) loaded"
-        let queues = loaded.filter(passes)
+        let loadedQueues = state.monitor.queues.value?.items ?? []
+        let scope = state.monitor.hasAllQueues ? "" : " among \(loadedQueues.count.grouped) loaded"
+        let queues = loadedQueues.filter(passes)
         guard !queues.isEmpty else { return Self() }
         return Self(lists: [List(title + scope, queues, QueueRows.columns) { QueueRow($0, QueueContext(state)) }])
     }

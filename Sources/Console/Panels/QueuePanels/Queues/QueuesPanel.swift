@@ -28,15 +28,15 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
     /// The path of the open queue, and when it was requested. Its lines are nil until they arrive.
     var path: (queue: QueueID, askedAt: Duration, lines: Result<[ObjectDetail.Line], EndpointError>?)?
     /// The queue whose detail was last requested.
-    private var requested: QueueID?
+    private var requestedQueue: QueueID?
 
     package init() {}
 
     package static func freshness(_ state: any PanelContext) -> Freshness {
         let monitor = state.monitor
-        guard let opened = state.queues.opened else { return Freshness(monitor.queues) }
+        guard let openQueue = state.queues.opened else { return Freshness(monitor.queues) }
         // Until the open queue has been read by itself, its row in the list is shown.
-        let isRead = monitor.queue.value?.id == opened.id
+        let isRead = monitor.queue.value?.id == openQueue.id
         var freshness = isRead ? Freshness(monitor.queue) : Freshness(monitor.queues)
         freshness.error = monitor.queue.error
         return freshness
@@ -74,20 +74,22 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
 
     /// Requests the selected queue by itself once the selection stops moving. Only that response lists its consumers.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
-        let wanted = state.queueToRead
-        let isResting = wanted == nil || state.isSelectionResting
-        guard wanted != requested, isResting else { return readPath(state) }
-        requested = wanted
-        return [.monitor(.select(wanted))]
+        let wantedQueue = state.queueToRead
+        let isResting = wantedQueue == nil || state.isSelectionResting
+        guard wantedQueue != requestedQueue, isResting else { return readPath(state) }
+        requestedQueue = wantedQueue
+        return [.monitor(.select(wantedQueue))]
     }
 
     /// Requests the path of the open queue once the queue itself has arrived, and again from time to time.
     private mutating func readPath(_ state: any PanelContext) -> [PanelEffect] {
         guard state.panel == .queues, let id = state.list.opened?.id, state.monitor.queue.value?.id == id,
-            !state.showsPast, state.canReadPaths,
-            path.map({ $0.queue != id || state.now - $0.askedAt > QueuePath.interval }) ?? true
+            !state.showsPast, state.canReadPaths
         else { return [] }
-        path = (id, state.now, path?.queue == id ? path?.lines : nil)
+        if let path, path.queue == id, state.now - path.askedAt <= QueuePath.interval { return [] }
+        // The old lines of the same queue stay on the screen until the new ones arrive.
+        let oldLines = path?.queue == id ? path?.lines : nil
+        path = (queue: id, askedAt: state.now, lines: oldLines)
         return [.request(ReadPath(queue: id, consumers: state.monitor.queue.value?.consumerDetails ?? []))]
     }
 

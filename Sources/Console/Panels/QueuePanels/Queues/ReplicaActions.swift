@@ -168,12 +168,16 @@ extension PanelContext {
     fileprivate func removableMembers(of queue: QueueInfo) -> [String] {
         let members = queue.members ?? []
         let nodesDown = monitor.cluster.nodes.filter { !$0.isServing }.map(\.name)
-        let up = members.filter { queue.online?.contains($0) != false && !nodesDown.contains($0) }
+        let runningMembers = members.filter { queue.online?.contains($0) != false && !nodesDown.contains($0) }
         func rank(_ member: String) -> Int {
-            guard up.contains(member) else { return 0 }
+            guard runningMembers.contains(member) else { return 0 }
             return member == queue.leader ? 2 : 1
         }
-        return members.filter { member in up.count { $0 != member } * 2 > members.count - 1 }
-            .sorted { (rank($0), $0) < (rank($1), $1) }
+        func keepsMajority(without member: String) -> Bool {
+            let remainingCount = members.count - 1
+            let runningCount = runningMembers.count { $0 != member }
+            return runningCount * 2 > remainingCount
+        }
+        return members.filter(keepsMajority(without:)).sorted { (rank($0), $0) < (rank($1), $1) }
     }
 }

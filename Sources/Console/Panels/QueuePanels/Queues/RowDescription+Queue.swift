@@ -15,25 +15,27 @@ extension RowDescription {
             return
         }
         let lags = MemberLag.all(replicas)
-        let lag = lags.isEmpty ? nil : MemberLag.sentence(lags, members: replicas.count)
-        let first = row.problems.first.map { $0.summary + "." } ?? Self.purpose(row)
-        let more = [
-            row.problems.dropFirst().first.map { $0.summary.capitalizedFirst + "." }, lag,
+        let lagSentence = lags.isEmpty ? nil : MemberLag.sentence(lags, members: replicas.count)
+        let mainSentence = row.problems.first.map { $0.summary + "." } ?? Self.purpose(row)
+        let extraSentences = [
+            row.problems.dropFirst().first.map { $0.summary.capitalizedFirst + "." }, lagSentence,
             row.problems.first?.cause.outlook, Self.uncounted(row),
-            row.purpose == .work && first == nil ? Self.trend(row) : nil,
+            row.purpose == .work && mainSentence == nil ? Self.trend(row) : nil,
             row.queue.mirrors?.isEmpty == false ? Self.mirrorsAdvice : nil,
         ]
         let role: ThemeRole =
             if row.isProblem {
                 row.severity.role
-            } else if lag != nil {
+            } else if lagSentence != nil {
                 .warning
-            } else if first != nil {
+            } else if mainSentence != nil {
                 .text
             } else {
                 .dim
             }
-        self.init(text: "\(row.id.name): \(first ?? Self.figures(row))", more: more.compactMap { $0 }.first, role: role)
+        self.init(
+            text: "\(row.id.name): \(mainSentence ?? Self.figures(row))", more: extraSentences.compactMap { $0 }.first,
+            role: role)
     }
 
     /// Why messages wait although nothing is wrong; nil if there is no such reason.
@@ -45,10 +47,10 @@ extension RowDescription {
             let time = rules.messageTTL.map { Figures.age(.milliseconds($0)) } ?? "until they expire"
             return "a delay queue, no consumer needed: messages wait \(time), then go to \(queue.deadLetterTarget)."
         case .session:
-            let end =
+            let expiryNote =
                 rules.expires.map { " Its session ends after \(Figures.age(.milliseconds($0))) offline." } ?? ""
             return
-                "MQTT client \(queue.mqttClient ?? "") is not connected; its session keeps \(Figures.messages(queue.messagesReady ?? 0)).\(end)"
+                "MQTT client \(queue.mqttClient ?? "") is not connected; its session keeps \(Figures.messages(queue.messagesReady ?? 0)).\(expiryNote)"
         case .buffer: return "a buffer, no consumer needed: it keeps the latest messages and drops older ones."
         case .work, .deadLetters:
             return queue.messagesDelayed.flatMap {
@@ -59,13 +61,13 @@ extension RowDescription {
 
     private static func uncounted(_ row: QueueRow) -> String? {
         let rates = [(name: "in", rate: row.uncounted?.incoming), (name: "out", rate: row.uncounted?.outgoing)]
-        let parts = rates.filter { $0.rate == .unknown }.map(\.name)
-        let which =
+        let directions = rates.filter { $0.rate == .unknown }.map(\.name)
+        let uncountedTraffic =
             row.purpose == .work || row.queue.isStream
             ? "dead letters, or AMQP 1.0, MQTT and stream traffic" : "dead letters"
-        return parts.isEmpty
-            ? nil
-            : "The \(parts.joined(separator: " and ")) rate\(parts.count == 1 ? " does" : "s do") not include \(which)."
+        guard !directions.isEmpty else { return nil }
+        let names = directions.joined(separator: " and ")
+        return "The \(names) rate\(directions.count == 1 ? " does" : "s do") not include \(uncountedTraffic)."
     }
 
     /// A backlog that changes by fewer messages per second is not described as growing or draining.

@@ -45,7 +45,8 @@ extension PanelContext {
             return queues.loaded.first { $0.ref.id == id }?.queue ?? monitor.counted?.offPage.first { $0.id == id }
         }
         if monitor.hasOnlyCounts(of: id) { return detail }
-        if let row, let (listed, detailed) = both(monitor.queues.sampledAt, monitor.queue.sampledAt), listed > detailed
+        if let row, let (listSampledAt, detailSampledAt) = both(monitor.queues.sampledAt, monitor.queue.sampledAt),
+            listSampledAt > detailSampledAt
         {
             return row.queue
         }
@@ -67,8 +68,9 @@ extension PanelContext {
     /// The queues with problems, from all pages; nil unless "only problems" is on and the list is made from counts.
     var troubledQueues: Page<QueueInfo>? {
         guard queues.problemsOnly, let counted = monitor.counted, let page = monitor.queues.value else { return nil }
-        let loaded = Dictionary((counted.offPage + page.items).map { ($0.id, $0) }) { $1 }
-        let troubled = counted.counts.entries.filter { !problems[.queue($0.id)].isEmpty }
-        return counted.counts.entries.isEmpty ? nil : Page(whole: troubled.map { loaded[$0.id] ?? QueueInfo($0) })
+        let loadedByID = Dictionary((counted.offPage + page.items).map { ($0.id, $0) }) { $1 }
+        let troubledEntries = counted.counts.entries.filter { !problems[.queue($0.id)].isEmpty }
+        return counted.counts.entries.isEmpty
+            ? nil : Page(whole: troubledEntries.map { loadedByID[$0.id] ?? QueueInfo($0) })
     }
 }

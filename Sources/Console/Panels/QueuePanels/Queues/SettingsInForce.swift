@@ -22,11 +22,12 @@ struct SettingsInForce {
     init(_ queue: QueueInfo, _ policies: [PolicyInfo]) {
         let entries = Self.arguments(of: queue) + Self.policySettings(of: queue, policies)
         func widest(_ texts: [String]) -> Int { texts.reduce(0) { max($0, TextWidth.of($1)) } }
-        let names = widest(entries.map(\.name))
-        let values = min(24, widest(entries.map { "\($0.value)" }))
+        let nameWidth = widest(entries.map(\.name))
+        let valueWidth = min(24, widest(entries.map { "\($0.value)" }))
         for entry in entries {
             let cells = [
-                TextWidth.padRight(entry.name, names), TextWidth.padRight("\(entry.value)", values), entry.origin,
+                TextWidth.padRight(entry.name, nameWidth), TextWidth.padRight("\(entry.value)", valueWidth),
+                entry.origin,
             ]
             lines.append(
                 .row(
@@ -62,29 +63,32 @@ struct SettingsInForce {
             var entry = Entry(name: name, value: value, origin: "argument")
             if name.hasPrefix("x-") {
                 entry.flaw = flaw(of: String(name.dropFirst(2)), value, from: .argument, queue)
-            } else if [QueueType.classic, .quorum, .stream].contains(where: {
-                PolicyTable.rabbitMQ4.type($0, lacks: name)
-            }) {
+            } else if isKnownSetting(name) {
                 entry.flaw = "the argument is called x-\(name)"
             }
             return entry
         }
     }
 
+    /// Whether a name is in the table of policy keys that some queue type does not support.
+    private static func isKnownSetting(_ name: String) -> Bool {
+        [QueueType.classic, .quorum, .stream].contains { PolicyTable.rabbitMQ4.type($0, lacks: name) }
+    }
+
     private static func policySettings(of queue: QueueInfo, _ policies: [PolicyInfo]) -> [Entry] {
-        let own = policies.first { !$0.isOperator && $0.holds(for: queue) }
+        let regularPolicy = policies.first { !$0.isOperator && $0.holds(for: queue) }
         let operatorPolicy = policies.first { $0.isOperator && $0.holds(for: queue) }
         return (queue.effectivePolicyDefinition ?? [:]).sorted { $0.key < $1.key }.map { name, value in
-            let policyValue = own?.definition[name]
+            let policyValue = regularPolicy?.definition[name]
             var origin = Self.policies(of: queue)
-            var ref = own?.ref
+            var ref = regularPolicy?.ref
             if let operatorPolicy, policyValue != value, operatorPolicy.definition[name] == value {
                 // The operator policy overrides the value of the other policy.
-                let instead = policyValue.map { ", instead of \($0)" } ?? ""
-                origin = "operator policy \(operatorPolicy.name)\(instead)"
+                let overrideNote = policyValue.map { ", instead of \($0)" } ?? ""
+                origin = "operator policy \(operatorPolicy.name)\(overrideNote)"
                 ref = operatorPolicy.ref
-            } else if let own, policyValue == value {
-                origin = "policy \(own.name)"
+            } else if let regularPolicy, policyValue == value {
+                origin = "policy \(regularPolicy.name)"
             }
             return Entry(
                 name: name, value: value, origin: origin, ref: ref, flaw: flaw(of: name, value, from: .policy, queue))

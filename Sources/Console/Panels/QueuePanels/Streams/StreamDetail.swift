@@ -34,20 +34,20 @@ extension ObjectDetail {
 
     private mutating func addMembers(_ stream: StreamInfo) {
         guard let members = stream.queue.members else { return add("members", String?.none) }
-        for (place, node) in members.enumerated() {
+        for (index, node) in members.enumerated() {
             let isDown = stream.downMembers.contains(node)
             let isLeader = node == (stream.queue.leader ?? stream.queue.node)
             let note = if isDown { " (down)" } else if isLeader { " (leader)" } else { "" }
-            add(place == 0 ? "members" : "", node + note, isDown ? .warning : .text)
+            add(index == 0 ? "members" : "", node + note, isDown ? .warning : .text)
         }
     }
 
     private mutating func addOffsets(_ stream: StreamInfo, _ first: FirstOffset?, _ state: any PanelContext) {
         var offset: Int?
         switch first?.answer {
-        case (.success(let found?), let time)?:
-            offset = found
-            add("first offset", "\(found)  (read \(Figures.age(state.now - time)) ago)")
+        case (.success(let firstOffset?), let readAt)?:
+            offset = firstOffset
+            add("first offset", "\(firstOffset)  (read \(Figures.age(state.now - readAt)) ago)")
         case (.success(nil), _)?: add("first offset", "the stream sent no message", .warning)
         case (.failure(let error), _)?: add("first offset", error.message, .warning)
         case nil where stream.queue.messages ?? 0 == 0: add("first offset", String?.none)
@@ -64,17 +64,19 @@ extension ObjectDetail {
             let connection = client?.connectionName ?? client?.name
             return .row(text, .text, connection.map { Link(opens: .connection($0)) })
         }
-        let rows =
-            (readers ?? []).sorted { ($1.lag ?? 0, $0.title) < ($0.lag ?? 0, $1.title) }.map { reader in
-                row(
-                    reader.title, reader.offset, reader.lag, Self.title(reader.connection) + reader.waitingNote,
-                    reader.connection)
-            }
-            + (others ?? []).map {
-                row(
-                    $0.consumerTag, nil, nil, "\(Self.title($0.channelDetails)), offset not reported",
-                    $0.channelDetails)
-            }
+        // The reader that is furthest behind comes first. Readers with the same lag are sorted by title.
+        let sortedReaders = (readers ?? []).sorted { ($1.lag ?? 0, $0.title) < ($0.lag ?? 0, $1.title) }
+        let readerRows = sortedReaders.map { reader in
+            row(
+                reader.title, reader.offset, reader.lag, Self.title(reader.connection) + reader.waitingNote,
+                reader.connection)
+        }
+        let consumerRows = (others ?? []).map {
+            row(
+                $0.consumerTag, nil, nil, "\(Self.title($0.channelDetails)), offset not reported",
+                $0.channelDetails)
+        }
+        let rows = readerRows + consumerRows
         let heads = Self.columns("NAME", ["OFFSET", "LAG"], "CLIENT")
         let placeholder = others == nil ? "Loading …" : "none"
         lines += [.row(rows.isEmpty ? placeholder : heads, .dim, nil)] + rows
@@ -88,11 +90,11 @@ extension ObjectDetail {
             let figures = [publisher.published, publisher.confirmed].map {
                 $0.map(\.grouped) ?? Figures.notProvided
             }
-            let refused = publisher.errored.flatMap { $0 > 0 ? ", \($0.grouped) refused" : nil }
+            let refusedNote = publisher.errored.flatMap { $0 > 0 ? ", \($0.grouped) refused" : nil }
             let text = Self.columns(
-                publisher.reference ?? "(no name)", figures, Self.title(publisher.connection) + (refused ?? ""))
+                publisher.reference ?? "(no name)", figures, Self.title(publisher.connection) + (refusedNote ?? ""))
             let link = publisher.connection?.name.map { Link(opens: .connection($0)) }
-            lines.append(.row(text, refused == nil ? .text : .warning, link))
+            lines.append(.row(text, refusedNote == nil ? .text : .warning, link))
         }
     }
 
@@ -117,11 +119,12 @@ extension StreamInfo {
     /// estimated.
     fileprivate func lastOffset(first: Int?) -> String? {
         func sum(_ one: Int?, _ other: Int?) -> Int? {
-            guard let one, let other, case (let sum, false) = one.addingReportingOverflow(other) else { return nil }
-            return sum
+            guard let one, let other else { return nil }
+            let (total, overflows) = one.addingReportingOverflow(other)
+            return overflows ? nil : total
         }
-        if let count = queue.messages, count > 0, let last = sum(first, count - 1) {
-            return "about \(last)  (first offset + messages)"
+        if let count = queue.messages, count > 0, let lastOffset = sum(first, count - 1) {
+            return "about \(lastOffset)  (first offset + messages)"
         }
         return readers?.compactMap { sum($0.offset, $0.lag) }.max().map { "about \($0)  (a reader's offset + lag)" }
     }

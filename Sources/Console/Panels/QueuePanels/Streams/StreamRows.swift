@@ -45,13 +45,14 @@ enum StreamRows {
             return ("\(name): no member runs on \(stream.downMembers.joined(separator: ", ")).", .warning)
         }
         let growth = stream.retention == nil ? " Without an age or size limit it grows until the disk is full." : ""
-        guard let slowest = stream.readers?.max(by: { $0.lag ?? 0 < $1.lag ?? 0 }), let lag = slowest.lag, lag > 0
+        guard let slowestReader = stream.readers?.max(by: { $0.lag ?? 0 < $1.lag ?? 0 }), let lag = slowestReader.lag,
+            lag > 0
         else {
             return (
                 "\(name) keeps \(stream.queue.messages.map(stream.queue.streamCount) ?? "its messages").\(growth)", .dim
             )
         }
-        return ("\(name): the reader \(slowest.title) is \(Figures.messages(lag)) behind.\(growth)", .dim)
+        return ("\(name): the reader \(slowestReader.title) is \(Figures.messages(lag)) behind.\(growth)", .dim)
     }
 }
 

@@ -26,19 +26,19 @@ package struct StreamsPanel: ListPanel, BackgroundPanel {
 
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
         guard let stream = state.monitor.stream(ref.id) else { return nil }
-        let read = state.monitor.queue.value
+        let selectedQueue = state.monitor.queue.value
         let first = state[Self.self].firstOffset
         return ObjectDetail(
             stream, first: first?.stream == ref.id ? first : nil,
-            consumers: read?.id == ref.id ? read?.consumerDetails : nil, state)
+            consumers: selectedQueue?.id == ref.id ? selectedQueue?.consumerDetails : nil, state)
     }
 
     /// Looks for the first offset while a stream that has messages is open.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
         guard state.list.opened != nil, let id = state.targetStream, state.monitor.stream(id)?.queue.messages ?? 0 > 0
         else { return [] }
-        if let known = firstOffset, known.stream == id {
-            guard let dueAt = known.dueAt, dueAt <= state.now, !state.monitor.isPaused else { return [] }
+        if let previousLookup = firstOffset, previousLookup.stream == id {
+            guard let dueAt = previousLookup.dueAt, dueAt <= state.now, !state.monitor.isPaused else { return [] }
             firstOffset?.dueAt = nil
         } else {
             firstOffset = FirstOffset(id)

@@ -34,10 +34,10 @@ struct AttentionBox: BoxView {
         lines = state.problems.causes
         trouble = state.problem.map { TextWidth.wrap($0, width - 2, limit: 3) } ?? []
         // A name is never cut to make room for the summary. Beside a long name, the summary moves to a second line.
-        let name = lines.prefix(4).widest(\.problem.title)
+        let nameWidth = lines.prefix(4).widest(\.problem.title)
         let hasSpareRows = 2 * lines.count < state.panelSize.rows / 4
-        let lacksRoom = width - name < Self.wordsWidth
-        let prefersTwoLines = hasSpareRows && name > width / 4
+        let lacksRoom = width - nameWidth < Self.wordsWidth
+        let prefersTwoLines = hasSpareRows && nameWidth > width / 4
         height = lacksRoom || prefersTwoLines ? 2 : 1
     }
 
@@ -75,19 +75,21 @@ struct AttentionBox: BoxView {
         guard wantedRows <= size.rows else {
             return rows(size, from: trouble.count, height: height, selected: selected)
         }
+        // A problem with effects gets one more row for them. The `rest` and `audit` lines get one row each.
+        let slotHeights = lines.map { $0.effects.isEmpty ? height : height + 1 } + [1, 1]
         var row = trouble.count
-        return zip(targets, lines.map { height + min($0.effects.count, 1) } + [1, 1]).map { ref, rows in
+        return zip(targets, slotHeights).map { ref, rows in
             defer { row += rows }
             return Slot(ref: ref, area: Rect(column: 0, row: row, columns: size.columns, rows: rows))
         }
     }
 
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
-        let shown = slots.map(\.ref)
-        let more = lines.count - shown.count { $0 != Self.rest && $0 != Self.audit }
-        var notes = more > 0 ? ["\(more.grouped) more"] : []
-        if !shown.contains(Self.rest) { notes += remarks }
-        if !shown.contains(Self.audit), let words = Self.auditWords(state) { notes.append(words) }
+        let visibleRefs = slots.map(\.ref)
+        let hiddenCount = lines.count - visibleRefs.count { $0 != Self.rest && $0 != Self.audit }
+        var notes = hiddenCount > 0 ? ["\(hiddenCount.grouped) more"] : []
+        if !visibleRefs.contains(Self.rest) { notes += remarks }
+        if !visibleRefs.contains(Self.audit), let words = Self.auditWords(state) { notes.append(words) }
         return TitledBox(
             "Needs attention", count: lines.isEmpty ? nil : lines.count.grouped,
             key: lines.isEmpty ? nil : "\(state.keyName(of: .open)) why?", note: notes.joined(separator: " · "))
@@ -103,43 +105,62 @@ struct AttentionBox: BoxView {
         if let slot = slots.first(where: { $0.ref == Self.audit }), let words = Self.auditWords(state) {
             canvas.put([("· " + words, .dim), (state.keyName(opening: .audit), .key)], row: slot.area.row)
         }
+        drawProblems(slots, &canvas)
+    }
+
+    /// Draws each problem in aligned columns: severity sign, name, summary, age and key hint.
+    private func drawProblems(_ slots: [Slot], _ canvas: inout Canvas) {
         let width = canvas.size.columns
-        let shown = slots.compactMap { state.problem(at: $0.ref) }
-        let names = shown.map {
+        let visibleLines = slots.compactMap { state.problem(at: $0.ref) }
+        let names = visibleLines.map {
             $0.problem.subject.type == .node ? state.nodeNames.fit($0.problem.title, 16) : state.name(of: $0.problem)
         }
-        let ages = shown.map { $0.problem.age(at: state.viewedAt) ?? "" }
-        let hints = shown.map { state.isSnapshot ? nil : hint($0) }
-        let keys = hints.widest { $0.map { "  \($0.key) \($0.label)" } ?? "" }
-        let end = width - keys - max(3, ages.widest { $0 })
-        let name = min(names.widest { $0 }, height == 2 ? end - 3 : end / 2)
-        let cut = TextWidth.cutDistinct(names, name, among: state[OverviewPanel.self].dashboard.queueNames)
-        for (place, line) in shown.enumerated() {
+        let ages = visibleLines.map { $0.problem.age(at: state.viewedAt) ?? "" }
+        let hints = visibleLines.map { state.isSnapshot ? nil : hint($0) }
+
+        // The hints and the ages take the right end. The names and the summaries share the rest.
+        let hintColumn = width - hints.widest { $0.map { "  \($0.key) \($0.label)" } ?? "" }
+        let ageColumn = hintColumn - max(3, ages.widest { $0 })
+        let isSummaryOnOwnLine = height == 2
+        let nameWidth = min(names.widest { $0 }, isSummaryOnOwnLine ? ageColumn - 3 : ageColumn / 2)
+        let fittedNames = TextWidth.cutDistinct(names, nameWidth, among: state[OverviewPanel.self].dashboard.queueNames)
+        let indent = width < Self.widthForIndent ? 0 : 4
+        let summaryStart = isSummaryOnOwnLine ? indent : nameWidth + 4
+        let summaryEnd = isSummaryOnOwnLine ? width : ageColumn - 1
+
+        for (index, line) in visibleLines.enumerated() {
             let isOld = state.showsOldFigures || line.problem.freshness != .current
-            let area = slots[place].area
+            let area = slots[index].area
             let role = isOld ? .stale : line.severity.role
             canvas.put(line.severity.sign, role, column: 0, row: area.row)
-            canvas.put(cut[place], role, column: 2, row: area.row, cell: name, alignsRight: false)
-            let indent = width < Self.widthForIndent ? 0 : 4
-            let start = height == 2 ? indent : name + 4
-            let limit = height == 2 ? width : end - 1
-            let words = state.nodeNames.fit(line.problem.summary, limit - start)
-            let effects = Self.effects(of: line)
-            // If the effects share the cause's line, and an effect is more severe than the cause, put that effect
-            // first.
-            let parts =
-                line.severity > line.problem.severity
-                ? effects.prefix(1) + [words] + effects.dropFirst() : [words] + effects
-            let text = area.rows > height ? words : parts.joined(separator: "; ")
-            canvas.put([(text, isOld ? .stale : .text)], column: start, row: area.row + height - 1, end: limit)
-            if area.rows > height {
-                canvas.put([("└ " + effects.joined(separator: "; "), .dim)], column: start, row: area.row + height)
-            }
-            canvas.put(ages[place], .dim, endingAt: width - keys, row: area.row)
-            if let hint = hints[place] {
-                canvas.put([(hint.key, .key), (hint.label, .dim)], column: width - keys + 2, row: area.row, gap: 1)
+            canvas.put(fittedNames[index], role, column: 2, row: area.row, cell: nameWidth, alignsRight: false)
+            drawSummary(of: line, isOld: isOld, in: area, from: summaryStart, to: summaryEnd, &canvas)
+            canvas.put(ages[index], .dim, endingAt: hintColumn, row: area.row)
+            if let hint = hints[index] {
+                canvas.put([(hint.key, .key), (hint.label, .dim)], column: hintColumn + 2, row: area.row, gap: 1)
             }
         }
+    }
+
+    /// Draws a problem's summary between two columns. Its effects go below it if `area` has a row for them, and
+    /// otherwise on the same line.
+    private func drawSummary(
+        of line: Verdict.Line, isOld: Bool, in area: Rect, from start: Int, to end: Int, _ canvas: inout Canvas
+    ) {
+        let summary = state.nodeNames.fit(line.problem.summary, end - start)
+        let effects = Self.effects(of: line)
+        let role: ThemeRole = isOld ? .stale : .text
+        let summaryRow = area.row + height - 1
+        let hasRowForEffects = area.rows > height
+        if hasRowForEffects {
+            canvas.put([(summary, role)], column: start, row: summaryRow, end: end)
+            canvas.put([("└ " + effects.joined(separator: "; "), .dim)], column: start, row: summaryRow + 1)
+            return
+        }
+        // The end of the line may be cut off, so an effect that is more severe than its cause goes first.
+        let isEffectWorse = line.severity > line.problem.severity
+        let parts = isEffectWorse ? effects.prefix(1) + [summary] + effects.dropFirst() : [summary] + effects
+        canvas.put([(parts.joined(separator: "; "), role)], column: start, row: summaryRow, end: end)
     }
 
     /// The worst effect, and how many more there are.
@@ -155,8 +176,8 @@ struct AttentionBox: BoxView {
     private func hint(_ line: Verdict.Line) -> KeyHint? {
         var overview = state[OverviewPanel.self]
         overview.select(line.problem.ref, in: .attention)
-        let selected = state.with(overview)
-        let remedy = line.remedies.compactMap(\.action).first { selected.refusal(of: $0.action) == nil }
+        let stateWithSelection = state.with(overview)
+        let remedy = line.remedies.compactMap(\.action).first { stateWithSelection.refusal(of: $0.action) == nil }
         return remedy.map { (state.keyName(of: $0.action), $0 == .sendBack ? "send back" : $0.action.label) }
     }
 
@@ -175,11 +196,11 @@ struct AttentionBox: BoxView {
     private var remarks: [String] {
         let verdict = state.verdict
         let gaps = verdict.notChecked.filter { $0 != .notRead }
-        let isAlone = gaps.count == 1 && verdict.muted.isEmpty
-        let unchecked =
-            "not checked: " + gaps.map { $0.subject + (isAlone ? " (\($0.reason))" : "") }.joined(separator: ", ")
+        let showsReason = gaps.count == 1 && verdict.muted.isEmpty
+        let notCheckedText =
+            "not checked: " + gaps.map { $0.subject + (showsReason ? " (\($0.reason))" : "") }.joined(separator: ", ")
         return [
-            gaps.isEmpty ? nil : unchecked, verdict.muted.isEmpty ? nil : "\(verdict.muted.count.grouped) muted",
+            gaps.isEmpty ? nil : notCheckedText, verdict.muted.isEmpty ? nil : "\(verdict.muted.count.grouped) muted",
             verdict.notes.count > 1
                 ? verdict.notes.count.counting("note")
                 : verdict.notes.first.map { "\($0.problem.title): \($0.problem.summary)" },

@@ -49,54 +49,54 @@ struct BoxColumn<Item> {
     ///
     /// - Parameter others: The names in the same list that are not shown.
     static func drawTable(
-        _ items: [Item], _ all: [BoxColumn], vhosts: [String] = [], keepsNames: Bool = true,
+        _ items: [Item], _ allColumns: [BoxColumn], vhosts: [String] = [], keepsNames: Bool = true,
         among others: @autoclosure () -> [String] = [], _ canvas: inout Canvas, name: (Item) -> Phrase
     ) {
         let width = canvas.size.columns
         let names = items.map(name)
-        let longest = max(4, names.widest(\.text))
-        let vhostRoom = width - longest - mainFigures - 1
-        let wholeVhost = min(max(vhosts.widest { $0 }, vhostWidths.lowerBound), vhostWidths.upperBound)
+        let longestName = max(4, names.widest(\.text))
+        let vhostRoom = width - longestName - mainFigures - 1
+        let wholeVhostWidth = min(max(vhosts.widest { $0 }, vhostWidths.lowerBound), vhostWidths.upperBound)
         // Without room for the whole vhost, it is shown only if the names do not tell the rows apart.
         let needsVhost = Set(names.map(\.text)).count < names.count
-        let vhosts = wholeVhost <= vhostRoom || needsVhost ? vhosts : []
-        let vhostWidth = min(wholeVhost, max(vhostRoom, vhostWidths.lowerBound))
-        let start = vhosts.isEmpty ? 0 : vhostWidth + 1
+        let vhosts = wholeVhostWidth <= vhostRoom || needsVhost ? vhosts : []
+        let vhostWidth = min(wholeVhostWidth, max(vhostRoom, vhostWidths.lowerBound))
+        let nameColumn = vhosts.isEmpty ? 0 : vhostWidth + 1
         // The name may take all the room except that of one figure. Without `keepsNames` it gets only about half.
-        let nameRoom = keepsNames ? width - start - oneFigure : max(12, width / 2)
-        let columns = fitting(all, to: items, in: width - start - min(longest, nameRoom))
-        let rest = columns.reduce(width - start) { $0 - $1.width - gap }
-        let growing = columns.count(where: \.grows)
-        let nameWidth = growing == 0 ? rest : min(longest, rest)
+        let nameRoom = keepsNames ? width - nameColumn - oneFigure : max(12, width / 2)
+        let columns = fitting(allColumns, to: items, in: width - nameColumn - min(longestName, nameRoom))
+        let widthBesideColumns = columns.reduce(width - nameColumn) { $0 - $1.width - gap }
+        let growingCount = columns.count(where: \.grows)
+        let nameWidth = growingCount == 0 ? widthBesideColumns : min(longestName, widthBesideColumns)
         if !vhosts.isEmpty { canvas.put("VHOST", .header, column: 0, row: 0) }
         for (line, text) in zip(1..., TextWidth.cutDistinct(vhosts, vhostWidth)) {
             canvas.put(text, .dim, column: 0, row: line)
         }
-        canvas.put("NAME", .header, column: start, row: 0)
+        canvas.put("NAME", .header, column: nameColumn, row: 0)
         for (line, text) in TextWidth.cutDistinct(names.map(\.text), nameWidth, among: others()).enumerated() {
-            canvas.put(text, names[line].role, column: start, row: line + 1)
+            canvas.put(text, names[line].role, column: nameColumn, row: line + 1)
         }
-        var pen = start + nameWidth + gap
+        var pen = nameColumn + nameWidth + gap
         for var column in columns {
-            if column.grows { column.width += min(maxGrowth, (rest - nameWidth) / growing) }
+            if column.grows { column.width += min(maxGrowth, (widthBesideColumns - nameWidth) / growingCount) }
             column.drawCells(items, at: pen, &canvas)
             pen += column.width + gap
         }
     }
 
     /// The columns that fit in `room`, chosen by priority. Each is widened to fit its longest text.
-    private static func fitting(_ all: [BoxColumn], to items: [Item], in room: Int) -> [BoxColumn] {
-        var columns = all
+    private static func fitting(_ allColumns: [BoxColumn], to items: [Item], in room: Int) -> [BoxColumn] {
+        var columns = allColumns
         var widthLeft = room
-        var kept: [Int] = []
-        for place in all.indices.sorted(by: { all[$0].need < all[$1].need }) {
-            let widest = all[place].text.map { text in items.widest { text($0).text } }
-            columns[place].width = max(all[place].width, widest ?? 0)
-            guard widest != 0, columns[place].width + gap <= widthLeft else { continue }
-            widthLeft -= columns[place].width + gap
-            kept.append(place)
+        var keptIndices: [Int] = []
+        for index in allColumns.indices.sorted(by: { allColumns[$0].need < allColumns[$1].need }) {
+            let widestText = allColumns[index].text.map { text in items.widest { text($0).text } }
+            columns[index].width = max(allColumns[index].width, widestText ?? 0)
+            guard widestText != 0, columns[index].width + gap <= widthLeft else { continue }
+            widthLeft -= columns[index].width + gap
+            keptIndices.append(index)
         }
-        return kept.sorted().map { columns[$0] }
+        return keptIndices.sorted().map { columns[$0] }
     }
 
     private func drawCells(_ items: [Item], at column: Int, _ canvas: inout Canvas) {

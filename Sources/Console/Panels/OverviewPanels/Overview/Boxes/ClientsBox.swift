@@ -32,7 +32,7 @@ struct ClientsBox: BoxView {
     }
 
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
-        let shown = slots.compactMap { slot in channels.first { $0.name == slot.ref.id.name } }
+        let visibleChannels = slots.compactMap { slot in channels.first { $0.name == slot.ref.id.name } }
         let columns: [BoxColumn<ChannelInfo>] = [
             .text("CONFIRMS", need: 3) { channel in
                 let mode =
@@ -49,7 +49,7 @@ struct ClientsBox: BoxView {
             .number("IN/s", need: 0) { (Figures.rate($0.messageStats?.publish?.rate), .text) },
             .number("OUT/s", need: 1) { (Figures.rate($0.messageStats?.deliverGet?.rate), .text) },
         ]
-        BoxColumn.drawTable(shown, columns, keepsNames: false, &canvas) {
+        BoxColumn.drawTable(visibleChannels, columns, keepsNames: false, &canvas) {
             ($0.title, state.problems.of($0).first?.severity.role ?? .text)
         }
     }

@@ -43,9 +43,9 @@ struct ConfirmsBox: BoxView {
                 lines[1] = [("no channel uses confirms", .dim)]
             }
         }
-        let top = max(1, size.rows - lines.count)
-        drawCharts(rows: 0..<top, &canvas)
-        for (line, phrases) in lines.enumerated() { canvas.put(phrases, row: top + line) }
+        let chartRows = max(1, size.rows - lines.count)
+        drawCharts(rows: 0..<chartRows, &canvas)
+        for (line, phrases) in lines.enumerated() { canvas.put(phrases, row: chartRows + line) }
     }
 
     private func drawCharts(rows: Range<Int>, _ canvas: inout Canvas) {
@@ -71,28 +71,31 @@ struct ConfirmsBox: BoxView {
         guard let count = summary.waiting else {
             return [(width < 40 ? "waiting: not reported" : "LavinMQ does not report waiting or nacks", .dim)]
         }
-        let waiting: Phrase = ("\(Figures.count(count)) waiting", .text)
+        let waitingPhrase: Phrase = ("\(Figures.count(count)) waiting", .text)
         let troubles: [Phrase] = [
             summary.late > 0 ? (summary.late.counting("channel") + " late", .warning) : ("0 late", .dim),
             summary.refused > 0 ? ("~\(Figures.perSecond(summary.refused)) refused", .warning) : ("0 refused", .dim),
         ]
 
-        let urgent = troubles.filter { $0.role == .warning }
-
-        let fits = TextWidth.of(waiting.text + troubles[0].text + troubles[1].text) + 4 <= width
-        return fits || urgent.isEmpty ? [waiting] + troubles : urgent + [waiting]
+        let warnings = troubles.filter { $0.role == .warning }
+        let allPhrases = [waitingPhrase] + troubles
+        let gapsWidth = 4
+        let fits = TextWidth.of(allPhrases.map(\.text).joined()) + gapsWidth <= width
+        return fits || warnings.isEmpty ? allPhrases : warnings + [waitingPhrase]
     }
 
     /// The clients that publish without confirms; nil if there are none.
     private func unsafe(width: Int) -> String? {
-        guard let channels = summary?.unsafe, let first = channels.first else { return nil }
-        let name = first.connectionDetails?.clientTitle ?? first.title
-        let more = channels.count > 1 ? " +\(channels.count - 1)" : ""
+        guard let channels = summary?.unsafe, let busiestChannel = channels.first else { return nil }
+        let name = busiestChannel.connectionDetails?.clientTitle ?? busiestChannel.title
+        let moreSuffix = channels.count > 1 ? " +\(channels.count - 1)" : ""
         let rate = Figures.perSecond(channels.reduce(0) { $0 + $1.publishRate })
-        var forms = ["no confirms: \(name)\(more), \(rate)", "no confirms: \(name)\(more)"]
-        if channels.count > 1 { forms += ["\(channels.count) without confirms", "no confirms: \(channels.count)"] }
+        var textsLongestFirst = ["no confirms: \(name)\(moreSuffix), \(rate)", "no confirms: \(name)\(moreSuffix)"]
+        if channels.count > 1 {
+            textsLongestFirst += ["\(channels.count) without confirms", "no confirms: \(channels.count)"]
+        }
 
-        return forms.first { TextWidth.of($0) <= width }
-            ?? "no confirms: " + TextWidth.cutMiddle(name, max(1, width - 13 - more.count)) + more
+        return textsLongestFirst.first { TextWidth.of($0) <= width }
+            ?? "no confirms: " + TextWidth.cutMiddle(name, max(1, width - 13 - moreSuffix.count)) + moreSuffix
     }
 }

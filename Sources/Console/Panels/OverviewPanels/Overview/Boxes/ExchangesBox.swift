@@ -38,23 +38,25 @@ struct ExchangesBox: BoxView {
     /// Assigns each exchange the rows for itself and its branches. When space is short, every exchange loses branches
     /// before any exchange is left out.
     func slots(_ size: Size, selected: ObjectRef?) -> [Slot] {
-        let limit = (2...Self.maxBranches).last { rows(withBranches: $0) <= size.rows } ?? 2
-        var heights = routes.map { rows(of: $0, withBranches: limit) }
+        let branchLimit = (2...Self.maxBranches).last { rows(withBranches: $0) <= size.rows } ?? 2
+        var heights = routes.map { rows(of: $0, withBranches: branchLimit) }
+        // Use the spare rows to show one more branch of the first exchanges that have more.
         var spareRows = size.rows - heights.reduce(0, +)
-        for place in heights.indices
-        where spareRows > 0 && rows(of: routes[place], withBranches: limit + 1) > heights[place] {
-            heights[place] += 1
+        for index in heights.indices
+        where spareRows > 0 && rows(of: routes[index], withBranches: branchLimit + 1) > heights[index] {
+            heights[index] += 1
             spareRows -= 1
         }
         let targets = targets
         let selectedIndex = targets.firstIndex { $0 == selected } ?? 0
+        // Scroll down until the selected exchange fits.
         var top = 0
         while top < selectedIndex, heights[top...selectedIndex].reduce(0, +) > size.rows { top += 1 }
         var slots = [Slot]()
         var row = 0
-        for place in heights.indices.dropFirst(top) where row < size.rows {
-            let area = Rect(column: 0, row: row, columns: size.columns, rows: min(heights[place], size.rows - row))
-            slots.append(Slot(ref: targets[place], area: area))
+        for index in heights.indices.dropFirst(top) where row < size.rows {
+            let area = Rect(column: 0, row: row, columns: size.columns, rows: min(heights[index], size.rows - row))
+            slots.append(Slot(ref: targets[index], area: area))
             row = area.endRow
         }
         return slots
@@ -71,71 +73,72 @@ struct ExchangesBox: BoxView {
         guard !routes.isEmpty else {
             return canvas.putEmpty(state.monitor.exchanges.absence ?? "No exchange has traffic or bindings.")
         }
-        let shown = slots.compactMap { slot in routes.first { $0.exchange.id == slot.ref.id } }
+        let visibleRoutes = slots.compactMap { slot in routes.first { $0.exchange.id == slot.ref.id } }
 
-        let sparkline = canvas.size.columns >= 60 ? canvas.size.columns / 5 : 0
-        let end = canvas.size.columns - (sparkline > 0 ? sparkline + 2 : 0)
+        let sparklineWidth = canvas.size.columns >= 60 ? canvas.size.columns / 5 : 0
+        let end = canvas.size.columns - (sparklineWidth > 0 ? sparklineWidth + 2 : 0)
 
-        for (place, route) in shown.enumerated() {
+        for (index, route) in visibleRoutes.enumerated() {
             let exchange = route.exchange
-            let area = slots[place].area
-            let problem = state.problems[slots[place].ref].first?.severity.role
+            let area = slots[index].area
+            let problemRole = state.problems[slots[index].ref].first?.severity.role
             let isIdle = (exchange.publishIn?.rate ?? 0) == 0
-            let name = slots[place].ref.name
+            let name = slots[index].ref.name
             let vhost = state.monitor.showsVhost ? exchange.vhost : ""
             let type = exchange.name.isEmpty || end < 30 ? "" : exchange.type ?? ""
             canvas.put(
-                [(name, problem ?? (isIdle ? .dim : .title)), (vhost, .dim), (type, .dim)], row: area.row,
+                [(name, problemRole ?? (isIdle ? .dim : .title)), (vhost, .dim), (type, .dim)], row: area.row,
                 end: end - Self.rateWidth)
             let rate = exchange.publishIn?.rate ?? (state.monitor.ratesGap == nil ? 0 : nil)
-            canvas.put(Figures.perSecond(rate), problem ?? (isIdle ? .dim : .text), endingAt: end, row: area.row)
+            canvas.put(Figures.perSecond(rate), problemRole ?? (isIdle ? .dim : .text), endingAt: end, row: area.row)
             let points = state.monitor.history.object(.exchange(exchange.id))
             canvas.putTrend(
                 { TimeSeries.buckets(points, time: \.time, value: \.incoming, end: state.viewedAt, count: $0) },
-                .publish, unit: .perSecond, in: Rect(column: end + 2, row: area.row, columns: sparkline, rows: 1))
-            drawBranches(route, problem: problem, in: area, end: end, &canvas)
+                .publish, unit: .perSecond, in: Rect(column: end + 2, row: area.row, columns: sparklineWidth, rows: 1))
+            drawBranches(route, problem: problemRole, in: area, end: end, &canvas)
         }
     }
 
     private func drawBranches(
         _ route: Dashboard.Route, problem: ThemeRole?, in area: Rect, end: Int, _ canvas: inout Canvas
     ) {
-        let lines = area.rows - 1
-        guard lines > 0 else { return }
+        let lineCount = area.rows - 1
+        guard lineCount > 0 else { return }
         guard let branches = route.branches, !branches.isEmpty, problem == nil else {
             let isDefault = route.exchange.name.isEmpty
-            let unknown = isDefault ? "└─▶ queues by name" : "└── bindings not read"
-            let dropped = route.branches?.isEmpty == false ? "└─✖ no binding matches" : "└─✖ no queue"
-            let text = problem == nil && route.branches == nil ? unknown : dropped
+            let unknownText = isDefault ? "└─▶ queues by name" : "└── bindings not read"
+            let unroutableText = route.branches?.isEmpty == false ? "└─✖ no binding matches" : "└─✖ no queue"
+            let text = problem == nil && route.branches == nil ? unknownText : unroutableText
             canvas.put([(text, problem ?? .dim)], row: area.row + 1)
             return
         }
-        let listed = branches.prefix(branches.count > lines ? lines - 1 : lines)
+        // If the branches do not all fit, the last line counts the remaining ones.
+        let visibleBranches = branches.prefix(branches.count > lineCount ? lineCount - 1 : lineCount)
         // When space is short, drop the routing keys before truncating the queue names.
         let room = end - Self.rateWidth - Self.arrowWidth
-        let keyRoom = room - 2 - listed.widest(\.target.name)
-        let wholeKeys = listed.widest(\.keys)
-        let keys = keyRoom < min(wholeKeys, Self.minKeyWidth) ? 0 : min(keyRoom, wholeKeys)
+        let keyRoom = room - 2 - visibleBranches.widest(\.target.name)
+        let wholeKeysWidth = visibleBranches.widest(\.keys)
+        let keysWidth = keyRoom < min(wholeKeysWidth, Self.minKeyWidth) ? 0 : min(keyRoom, wholeKeysWidth)
         let names = TextWidth.cutDistinct(
-            listed.map(\.target.name), max(1, room - (keys > 0 ? keys + 2 : 0)),
+            visibleBranches.map(\.target.name), max(1, room - (keysWidth > 0 ? keysWidth + 2 : 0)),
             among: state[OverviewPanel.self].dashboard.queueNames)
-        for (line, branch) in listed.enumerated() {
+        for (line, branch) in visibleBranches.enumerated() {
             let row = area.row + 1 + line
-            let flows = (branch.rate ?? 0) > 0
+            let hasTraffic = (branch.rate ?? 0) > 0
             var pen = canvas.put(line == branches.count - 1 ? "└" : "├", .dim, column: 0, row: row)
-            if keys > 0 {
-                canvas.put(branch.keys, .dim, column: 2, row: row, cell: keys, alignsRight: false)
-                pen = keys + 3
+            if keysWidth > 0 {
+                canvas.put(branch.keys, .dim, column: 2, row: row, cell: keysWidth, alignsRight: false)
+                pen = keysWidth + 3
             }
-            pen += canvas.put("─▶ ", flows ? .publish : .dim, column: pen, row: row)
+            pen += canvas.put("─▶ ", hasTraffic ? .publish : .dim, column: pen, row: row)
             let name = names[line] + (branch.target.panel == .exchanges ? " (exchange)" : "")
             canvas.put(
-                name, flows ? .text : .dim, column: pen, row: row, cell: max(1, end - Self.rateWidth - pen),
+                name, hasTraffic ? .text : .dim, column: pen, row: row, cell: max(1, end - Self.rateWidth - pen),
                 alignsRight: false)
             canvas.put(Figures.perSecond(branch.rate), .dim, endingAt: end, row: row)
         }
-        guard listed.count < branches.count else { return }
-        let rest = (branches.count - listed.count).grouped + (listed.isEmpty ? " queues" : " more")
+        guard visibleBranches.count < branches.count else { return }
+        let rest = (branches.count - visibleBranches.count).grouped + (visibleBranches.isEmpty ? " queues" : " more")
         canvas.put("└─▶ " + rest, .dim, column: 0, row: area.endRow - 1)
     }
 }

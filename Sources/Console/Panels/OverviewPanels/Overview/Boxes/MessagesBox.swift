@@ -21,13 +21,16 @@ struct MessagesBox: BoxView {
 
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
         // Say whose totals these are, because they may cover only one user, or all vhosts while the lists show one.
-        let whose = monitor.ownerOfTotals.map { "of user \($0)" } ?? state.pageRequest.vhost.map { _ in "all vhosts" }
-        let waiting = size.rows < 3 ? "ready " + Figures.count(ready?.value) : nil
+        let scope = monitor.ownerOfTotals.map { "of user \($0)" } ?? state.pageRequest.vhost.map { _ in "all vhosts" }
+        let readyText = size.rows < 3 ? "ready " + Figures.count(ready?.value) : nil
         let growth = size.rows <= 3 ? ready?.rate.flatMap { $0 == 0 ? nil : Figures.signedRate($0) + "/s" } : nil
-        let trend = [waiting ?? growth.map { _ in "ready" }, whose == nil || waiting == nil ? growth : nil]
-        let others = monitor.problems.uncountedProtocols
-        let uncounted = others.isEmpty ? "" : "\(others.count == 1 ? others[0] : "other protocols") not counted"
-        let notes = [trend.compactMap { $0 }.joined(separator: " "), whose ?? "", uncounted].filter { !$0.isEmpty }
+        // The note has room for only two of the scope, the ready count and the growth.
+        let showsGrowth = scope == nil || readyText == nil
+        let trend = [readyText ?? growth.map { _ in "ready" }, showsGrowth ? growth : nil]
+        let protocols = monitor.problems.uncountedProtocols
+        let uncountedNote =
+            protocols.isEmpty ? "" : "\(protocols.count == 1 ? protocols[0] : "other protocols") not counted"
+        let notes = [trend.compactMap { $0 }.joined(separator: " "), scope ?? "", uncountedNote].filter { !$0.isEmpty }
         let hasRoom = TextWidth.of(notes.joined(separator: ", ")) <= size.columns - 2
         return TitledBox(
             "Messages", count: state.chartSpan.rawValue, key: state.keyName(of: .chartSpan),
@@ -45,28 +48,28 @@ struct MessagesBox: BoxView {
         }
         guard area.rows > 3 else { return Plot.list([rates, backlog], in: area, &canvas) }
         // The backlog gets a full chart if it is changing and the box is tall enough, and otherwise a single row.
-        let rows = area.rows >= 12 && !backlog.isConstant ? area.rows * 2 / 5 : 1
-        rates.draw(in: area.top(area.rows - rows), axis: axis, &canvas)
-        backlog.draw(in: area.below(area.rows - rows), axis: axis, &canvas)
+        let backlogRows = area.rows >= 12 && !backlog.isConstant ? area.rows * 2 / 5 : 1
+        rates.draw(in: area.top(area.rows - backlogRows), axis: axis, &canvas)
+        backlog.draw(in: area.below(area.rows - backlogRows), axis: axis, &canvas)
     }
 
     private var rates: Plot {
         func remark(_ words: String, _ rate: Double?, _ role: ThemeRole = .dim) -> [Phrase] {
             (rate ?? 0) > 0 ? [("\(Figures.perSecond(rate)) \(words)", role)] : []
         }
-        let role =
-            state.verdict.alarms.flatMap(\.problems).filter { $0.kind == .unroutable }.map(\.severity).max()?.role
-            ?? .dim
+        let unroutableProblems = state.verdict.alarms.flatMap(\.problems).filter { $0.kind == .unroutable }
+        let role = unroutableProblems.map(\.severity).max()?.role ?? .dim
         let lines = [
             state.traffic("in", monitor.rate(\.publish), .publish, \.publish),
             state.traffic("out", monitor.rate(\.deliverGet), .deliver, \.deliver),
         ]
-        let lost =
+        let unroutableRemarks =
             remark("unroutable", monitor.rate(\.dropUnroutable), role)
             + remark("returned", monitor.rate(\.returnUnroutable), role)
         return Plot(
             lines, .perSecond,
-            remarks: lost + remark("acked", monitor.rate(\.ack)) + remark("redelivered", monitor.rate(\.redeliver)))
+            remarks: unroutableRemarks + remark("acked", monitor.rate(\.ack))
+                + remark("redelivered", monitor.rate(\.redeliver)))
     }
 
     private var backlog: Plot {
@@ -83,9 +86,9 @@ extension MonitorState {
     /// on the screen. Otherwise it is the total in the broker's overview, which was counted at another moment.
     package func total(_ total: (QueueTotals) -> Measured?, _ figure: (QueueInfo) -> Int?) -> Measured? {
         guard let overview = overview.value else { return nil }
-        let reported = total(overview.queueTotals)
-        guard listedQueues.vhost == nil, let sum = sumOfRows(figure) else { return reported }
-        return Measured(sum, rate: reported?.rate)
+        let reportedTotal = total(overview.queueTotals)
+        guard listedQueues.vhost == nil, let sum = sumOfRows(figure) else { return reportedTotal }
+        return Measured(sum, rate: reportedTotal?.rate)
     }
 
     /// The sum of a count over the queues of the chosen vhost; nil unless all of them are loaded, and fresh.

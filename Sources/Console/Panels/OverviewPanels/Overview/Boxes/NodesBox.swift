@@ -22,11 +22,12 @@ struct NodesBox: BoxView {
 
     init(_ state: any PanelContext) {
         let nodes = state.monitor.listedNodes.value ?? []
-        let down = Set(state.monitor.cluster.nodes.filter { !$0.isServing }.map(\.name))
+        let downNames = Set(state.monitor.cluster.nodes.filter { !$0.isServing }.map(\.name))
         // Not all nodes of a large cluster fit in the box, so list those that are down first.
-        let first = nodes.count > 3 ? down : []
+        let namesListedFirst = nodes.count > 3 ? downNames : []
         self.state = state
-        self.nodes = nodes.filter { first.contains($0.name) } + nodes.filter { !first.contains($0.name) }
+        self.nodes =
+            nodes.filter { namesListedFirst.contains($0.name) } + nodes.filter { !namesListedFirst.contains($0.name) }
     }
 
     var wantedRows: Int { max(1, nodes.count) }
@@ -35,41 +36,45 @@ struct NodesBox: BoxView {
 
     func slots(_ size: Size, selected: ObjectRef?) -> [Slot] {
         guard size.rows > 0 else { return [] }
-        let across = max(1, min((nodes.count + size.rows - 1) / size.rows, size.columns / Self.minWidth))
+        let neededPerRow = (nodes.count + size.rows - 1) / size.rows
+        let nodesPerRow = max(1, min(neededPerRow, size.columns / Self.minWidth))
         let targets = targets
-        let room = across * size.rows
-        let width = (size.columns + 2) / across
-        let top = max(0, (targets.firstIndex { $0 == selected } ?? 0) - room + 1)
-        return targets.dropFirst(top).prefix(room).enumerated().map { place, ref in
-            Slot(ref: ref, area: Rect(column: place % across * width, row: place / across, columns: width - 2, rows: 1))
+        let visibleCount = nodesPerRow * size.rows
+        let width = (size.columns + 2) / nodesPerRow
+        let top = max(0, (targets.firstIndex { $0 == selected } ?? 0) - visibleCount + 1)
+        return targets.dropFirst(top).prefix(visibleCount).enumerated().map { index, ref in
+            Slot(
+                ref: ref,
+                area: Rect(column: index % nodesPerRow * width, row: index / nodesPerRow, columns: width - 2, rows: 1))
         }
     }
 
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
-        let all = state.monitor.cluster.nodes
+        let clusterNodes = state.monitor.cluster.nodes
         let broker = state.monitor.capabilities
         let facts = [
             broker?.productTitle, broker?.user.map { "user \($0.name)" }, state.ownAMQPAddress,
             broker?.listsAllNodes == false ? "lists only the node that answers" : nil,
         ]
         return TitledBox(
-            "Nodes", count: all.isEmpty ? nil : "\(state.monitor.cluster.servingCount) of \(all.count) up",
+            "Nodes",
+            count: clusterNodes.isEmpty ? nil : "\(state.monitor.cluster.servingCount) of \(clusterNodes.count) up",
             note: facts.compactMap { $0 }.joined(separator: " · "))
     }
 
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
         if let absence = state.monitor.listedNodes.absence { return canvas.putEmpty(absence) }
         let context = NodeContext(state.monitor)
-        let shown = slots.compactMap { slot in nodes.first { $0.name == slot.ref.id.name } }
+        let visibleNodes = slots.compactMap { slot in nodes.first { $0.name == slot.ref.id.name } }
         let width = slots.first?.area.columns ?? 0
-        let names = shown.map { state.nodeNames.fit($0.name, width < Self.wideWidth ? 0 : width / 4) }
-        let name = min(names.widest { $0 }, max(8, width / 3))
-        let facts = shown.map { self.facts($0, context, isWide: width >= Self.wideWidth) }
-        let widths = (facts.first ?? []).indices.map { place in facts.widest { $0[place] } }
-        for (place, node) in shown.enumerated() {
-            let area = slots[place].area
-            let condition = context.state(of: node)
-            let role = NodeRows.alarms(node).isEmpty ? condition?.role ?? .dim : .critical
+        let names = visibleNodes.map { state.nodeNames.fit($0.name, width < Self.wideWidth ? 0 : width / 4) }
+        let nameWidth = min(names.widest { $0 }, max(8, width / 3))
+        let facts = visibleNodes.map { self.facts($0, context, isWide: width >= Self.wideWidth) }
+        let factWidths = (facts.first ?? []).indices.map { index in facts.widest { $0[index] } }
+        for (index, node) in visibleNodes.enumerated() {
+            let area = slots[index].area
+            let nodeState = context.state(of: node)
+            let role = NodeRows.alarms(node).isEmpty ? nodeState?.role ?? .dim : .critical
             let sign =
                 switch role {
                 case .critical: "✖"
@@ -78,36 +83,38 @@ struct NodesBox: BoxView {
                 default: "●"
                 }
             canvas.put(sign, role == .text ? .good : role, column: area.column, row: area.row)
-            canvas.put(names[place], role, column: area.column + 2, row: area.row, cell: name, alignsRight: false)
-            var pen = area.column + name + (width < Self.wideWidth ? 3 : 4)
+            canvas.put(names[index], role, column: area.column + 2, row: area.row, cell: nameWidth, alignsRight: false)
+            var pen = area.column + nameWidth + (width < Self.wideWidth ? 3 : 4)
             guard role == .text, node.hasFigures else {
                 let alarm = NodeRows.Alarm.all(of: node).first?.title
-                let word = role == .text ? "no statistics" : alarm ?? condition?.rawValue ?? "unknown"
+                let word = role == .text ? "no statistics" : alarm ?? nodeState?.rawValue ?? "unknown"
                 let words = width < Self.wideWidth ? word : NodeWords.text(node, context)
                 canvas.put([(words, role == .text ? .dim : role)], column: pen, row: area.row, end: area.endColumn)
                 continue
             }
             // Show as many facts as fit. All but the first must leave a fifth of the width for the memory meter.
-            var meter = area.endColumn - pen - (width < Self.wideWidth ? 0 : 7)
+            var meterWidth = area.endColumn - pen - (width < Self.wideWidth ? 0 : 7)
             var factCount = 0
-            while factCount < widths.count, meter - widths[factCount] - 2 >= (factCount == 0 ? 0 : width / 5) {
-                meter -= widths[factCount] + (factCount == 0 ? 1 : 3)
+            while factCount < factWidths.count,
+                meterWidth - factWidths[factCount] - 2 >= (factCount == 0 ? 0 : width / 5)
+            {
+                meterWidth -= factWidths[factCount] + (factCount == 0 ? 1 : 3)
                 factCount += 1
             }
-            meter = min(meter, Self.maxMeterWidth)
+            meterWidth = min(meterWidth, Self.maxMeterWidth)
             if width >= Self.wideWidth { pen += canvas.put("memory ", .dim, column: pen, row: area.row) }
-            if let share = NodeRows.share(node), meter > 0 {
+            if let share = NodeRows.share(node), meterWidth > 0 {
                 canvas.putMeter(
                     share, share > NodeRows.highMemoryShare ? .warning : .meter, column: pen, row: area.row,
-                    width: meter)
+                    width: meterWidth)
             }
-            pen += max(0, meter) + 1
+            pen += max(0, meterWidth) + 1
             for column in 0..<factCount {
-                let fact = facts[place][column]
+                let fact = facts[index][column]
                 canvas.put(
-                    fact, column == 0 ? .text : .dim, column: pen, row: area.row, cell: widths[column],
+                    fact, column == 0 ? .text : .dim, column: pen, row: area.row, cell: factWidths[column],
                     alignsRight: column == 0)
-                pen += widths[column] + 3
+                pen += factWidths[column] + 3
             }
         }
     }

@@ -49,7 +49,7 @@ struct QueuesBox: BoxView {
                 state.refusal(of: .declareQueue) == nil ? " \(state.keyName(of: .declareQueue)) declares one." : ""
             return canvas.putEmpty(state.monitor.queues.absence ?? state.monitor.emptyText(.queues) + hint)
         }
-        let shown = slots.compactMap { slot in queues.first { $0.id == slot.ref.id } }
+        let visibleQueues = slots.compactMap { slot in queues.first { $0.id == slot.ref.id } }
         var columns: [BoxColumn<QueueRow>] = [
             .number("READY", need: 0) { ($0.readyText, $0.isPurgePending ? .stale : $0.severity.role) },
             BoxColumn("TREND", width: 8, need: 4) { row, area, canvas in
@@ -66,14 +66,15 @@ struct QueuesBox: BoxView {
             .number("CONSUMERS", need: 8) { (Figures.count($0.queue.consumers), $0.lacksConsumer ? .warning : .text) },
             .text("TYPE", need: 9) { ($0.queue.shownType?.rawValue ?? "", .dim) },
         ]
-        columns[1].grows = true
-        let hasTrend = shown.contains {
+        let trendIndex = 1
+        columns[trendIndex].grows = true
+        let hasTrend = visibleQueues.contains {
             ChartUnit.count.isWorthTrend($0.trend(endingAt: state.viewedAt)(Self.trendPoints))
         }
-        if !hasTrend { columns.remove(at: 1) }
-        let vhosts = state.monitor.showsVhost ? shown.map(\.id.vhost) : []
+        if !hasTrend { columns.remove(at: trendIndex) }
+        let vhosts = state.monitor.showsVhost ? visibleQueues.map(\.id.vhost) : []
         BoxColumn.drawTable(
-            shown, columns, vhosts: vhosts, among: state[OverviewPanel.self].dashboard.queueNames, &canvas
+            visibleQueues, columns, vhosts: vhosts, among: state[OverviewPanel.self].dashboard.queueNames, &canvas
         ) { row in
             if row.isProblem { return (row.id.name, row.severity.role) }
             let isIdle = (row.queue.messages ?? 0) == 0 && (row.inRate ?? 0) == 0

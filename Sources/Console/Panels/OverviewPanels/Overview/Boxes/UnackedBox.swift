@@ -26,13 +26,13 @@ struct UnackedBox: BoxView {
     var wantedRows: Int { max(1, queues.count) }
     var targets: [ObjectRef] { queues.map { .queue($0.id) } }
     var isStale: Bool { state.monitor.queues.isStale }
-    private var ofBroker: Int? { state.monitor.total(\.messagesUnacknowledged) { $0.messagesUnacknowledged }?.value }
+    private var brokerTotal: Int? { state.monitor.total(\.messagesUnacknowledged) { $0.messagesUnacknowledged }?.value }
 
     /// The total for the title: the broker's total if all vhosts are shown, and otherwise the sum over the chosen
     /// vhost's queues, which is known only if all of them are loaded.
     private var total: String {
         let sum = state.monitor.sumOfRows { $0.messagesUnacknowledged }
-        return Figures.count(state.pageRequest.vhost == nil ? ofBroker : sum)
+        return Figures.count(state.pageRequest.vhost == nil ? brokerTotal : sum)
     }
 
     /// The height of the chart above the queues: the rows that the queues do not need, or 0 if those are too few.
@@ -53,45 +53,47 @@ struct UnackedBox: BoxView {
         let width = canvas.size.columns
         let top = chartRows(canvas.size)
         let label = state.pageRequest.vhost == nil ? "unacked" : "all vhosts"
-        Plot([state.traffic(label, ofBroker.map(Double.init), .unacked, \.unacknowledged)], .count).draw(
+        Plot([state.traffic(label, brokerTotal.map(Double.init), .unacked, \.unacknowledged)], .count).draw(
             in: Rect(canvas.size).top(top), axis: state.trafficAxis, &canvas)
         guard !slots.isEmpty else {
             return canvas.putEmpty(state.monitor.queues.absence ?? "No unacked messages.", from: top)
         }
-        let shown = slots.compactMap { slot in queues.first { $0.id == slot.ref.id } }
-        let waits = shown.map { silence($0, isWide: width >= 48) }
-        let count = shown.widest(\.unackedText)
-        let wait = waits.widest { $0 }
-        let room = width - count - 2 - (wait > 0 ? wait + 1 : 0)
-        let meter = shown.contains { $0.prefetch != nil } ? Self.minMeter : 0
-        let name = max(1, min(shown.widest(\.id.name), room - meter))
+        let visibleQueues = slots.compactMap { slot in queues.first { $0.id == slot.ref.id } }
+        let waits = visibleQueues.map { silence($0, isWide: width >= 48) }
+        let countWidth = visibleQueues.widest(\.unackedText)
+        let waitWidth = waits.widest { $0 }
+        let nameAndMeterWidth = width - countWidth - 2 - (waitWidth > 0 ? waitWidth + 1 : 0)
+        let minMeterWidth = visibleQueues.contains { $0.prefetch != nil } ? Self.minMeter : 0
+        let nameWidth = max(1, min(visibleQueues.widest(\.id.name), nameAndMeterWidth - minMeterWidth))
         let names = TextWidth.cutDistinct(
-            shown.map(\.id.name), name, among: state[OverviewPanel.self].dashboard.queueNames)
-        for (place, row) in shown.enumerated() {
-            let line = slots[place].area.row
+            visibleQueues.map(\.id.name), nameWidth, among: state[OverviewPanel.self].dashboard.queueNames)
+        for (index, row) in visibleQueues.enumerated() {
+            let line = slots[index].area.row
             let role: ThemeRole = row.isStalled ? .warning : .text
-            canvas.put(names[place], role, column: 0, row: line, cell: name, alignsRight: false)
-            if let prefetch = row.prefetch, room - name >= Self.minMeter {
+            canvas.put(names[index], role, column: 0, row: line, cell: nameWidth, alignsRight: false)
+            if let prefetch = row.prefetch, nameAndMeterWidth - nameWidth >= Self.minMeter {
                 let share = Double(row.queue.messagesUnacknowledged ?? 0) / Double(prefetch)
                 canvas.putMeter(
-                    share, row.isStalled ? .warning : .meter, column: name + 1, row: line, width: room - name)
-            } else if room - name >= 11 {
-                canvas.put(row.unackedLimit == .unlimited ? "no prefetch" : "", .dim, column: name + 1, row: line)
+                    share, row.isStalled ? .warning : .meter, column: nameWidth + 1, row: line,
+                    width: nameAndMeterWidth - nameWidth)
+            } else if nameAndMeterWidth - nameWidth >= 11 {
+                canvas.put(row.unackedLimit == .unlimited ? "no prefetch" : "", .dim, column: nameWidth + 1, row: line)
             }
-            canvas.put(row.unackedText, role, endingAt: room + 2 + count, row: line)
-            canvas.put(waits[place], row.isStalled ? .warning : .dim, endingAt: width, row: line)
+            canvas.put(row.unackedText, role, endingAt: nameAndMeterWidth + 2 + countWidth, row: line)
+            canvas.put(waits[index], row.isStalled ? .warning : .dim, endingAt: width, row: line)
         }
     }
 
     /// The time since the last ack, as text. Empty while acks are arriving, or if the broker reports no rates.
     private func silence(_ row: QueueRow, isWide: Bool) -> String {
-        guard row.queue.rate(\.ack) != nil, let (now, last) = both(row.points.last?.time, row.points.lastAckTime),
-            now - last >= Self.minSilence
+        guard row.queue.rate(\.ack) != nil,
+            let (now, lastAckTime) = both(row.points.last?.time, row.points.lastAckTime),
+            now - lastAckTime >= Self.minSilence
         else { return "" }
         // If no ack was ever seen, prefer the age of the diagnosed stall, which can predate the start of the console.
         let stall = row.problems.first { [.stuckConsumer, .consumerTimeout].contains($0.kind) }
         let hasAcked = row.points.contains { $0.ack ?? 0 > 0 }
         let age = hasAcked ? nil : stall?.age(at: state.viewedAt)
-        return (isWide ? "no ack " : "") + (age ?? Figures.wholeAge(now - last))
+        return (isWide ? "no ack " : "") + (age ?? Figures.wholeAge(now - lastAckTime))
     }
 }
