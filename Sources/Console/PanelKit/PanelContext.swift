@@ -109,9 +109,9 @@ extension PanelContext {
 
     /// The vhosts that are known.
     package var vhosts: [String] {
-        let listed = monitor.queues.value?.items.map(\.vhost) ?? []
-        let all = monitor.vhosts.value?.map(\.name) ?? listed
-        return (all + [pageRequest.vhost].compactMap { $0 }).distinctNames
+        let vhostsOfQueues = monitor.queues.value?.items.map(\.vhost) ?? []
+        let names = monitor.vhosts.value?.map(\.name) ?? vhostsOfQueues
+        return (names + [pageRequest.vhost].compactMap { $0 }).distinctNames
     }
 
     /// Whether actions apply to the marked rows instead of the selected one.
@@ -122,8 +122,9 @@ extension PanelContext {
 
     /// The layout of the open list. While the user types a filter, the list keeps the height of all loaded rows.
     package var listLayout: ListLayout {
-        let loaded = typedFilter == nil || list.rows.isEmpty ? nil : list.listing?.scope(self)?.loaded
-        return ListLayout(panelSize, count: loaded ?? list.rows.count)
+        let keepsHeight = typedFilter != nil && !list.rows.isEmpty
+        let loadedCount = keepsHeight ? list.listing?.scope(self)?.loaded : nil
+        return ListLayout(panelSize, count: loadedCount ?? list.rows.count)
     }
 
     /// Now, in seconds since 1970.

@@ -80,9 +80,9 @@ extension Panel {
         -> PanelEffect
     {
         .update { state in
-            var own = state[Self.self]
-            let effects = change(&own, state)
-            return (own, effects)
+            var panel = state[Self.self]
+            let effects = change(&panel, state)
+            return (panel, effects)
         }
     }
 

@@ -36,27 +36,28 @@ package struct Check {
             publish.yield($0)
         }
         let polling = Task { await client.run() }
-        let clock = Task {
+        let timer = Task {
             try await Task.sleep(for: time)
+            // Nil marks the end of the observation time.
             publish.yield(nil)
             try await Task.sleep(for: timeout)
             publish.finish()
         }
         defer {
             polling.cancel()
-            clock.cancel()
+            timer.cancel()
         }
         var monitor = MonitorState(endpoints: endpoints.map(\.address))
-        var isOver = false
-        for await news in states {
-            if let news { monitor = news } else { isOver = true }
+        var isObservationOver = false
+        for await newState in states {
+            if let newState { monitor = newState } else { isObservationOver = true }
             if let error = monitor.status.error, monitor.capabilities == nil { throw error }
             if let vhost, monitor.vhosts.value?.contains(where: { $0.name.exact == vhost.exact }) == false {
                 throw EndpointError.notFound("vhost '\(vhost)'")
             }
             let unread = unread(in: Verdict(monitor.problems, vhost: vhost), monitor)
             progress(progressLine(unread: unread, elapsed: client.now, of: time))
-            guard isOver, monitor.capabilities != nil else { continue }
+            guard isObservationOver, monitor.capabilities != nil else { continue }
             // While the broker waits for a node, or is gone, nothing more will arrive.
             let cluster = monitor.cluster
             let isFinal =
@@ -80,11 +81,12 @@ package struct Check {
     }
 
     private static func progressLine(unread: [Gap], elapsed: Duration, of time: Duration) -> String {
-        let clock =
+        let timeText =
             elapsed < time
             ? "Observing for another \(Figures.wholeAge(time - elapsed + .seconds(1)))"
             : "Waiting for the broker (\(Figures.wholeAge(elapsed)))"
-        return unread.isEmpty ? clock : "\(clock); still to read: \(unread.map(\.subject).joined(separator: ", "))"
+        return unread.isEmpty
+            ? timeText : "\(timeText); still to read: \(unread.map(\.subject).joined(separator: ", "))"
     }
 
     /// A message that the time ran out before everything was read; nil if it did not, or if there is a known reason.
@@ -99,12 +101,14 @@ package struct Check {
     /// Why there is no verdict on the queues, the nodes or their alarms; nil if they were read, or if there is only a ``delay``.
     package var failure: EndpointError? {
         if let error = monitor.status.error { return error }
-        for case .closedVhosts(let names) in verdict.notChecked
-        where vhost != nil || names.count == monitor.vhosts.value?.count {
+        for case .closedVhosts(let names) in verdict.notChecked {
+            let areAllVhostsClosed = names.count == monitor.vhosts.value?.count
+            guard vhost != nil || areAllVhostsClosed else { continue }
             return .forbidden("vhost '\(names[0])'", tagNeeded: nil)
         }
-        let missing = verdict.notChecked.first { $0.isInProgress ? delay == nil : $0.isEssential }
-        guard let gap = missing else { return nil }
+        // Data that is still being read counts as a failure unless `delay` reports it.
+        let failingGap = verdict.notChecked.first { $0.isInProgress ? delay == nil : $0.isEssential }
+        guard let gap = failingGap else { return nil }
         if monitor.cluster.hasHangingLists { return .timedOut(monitor.endpoint, after: monitor.time) }
         return monitor.surveyError ?? monitor.nodes.error
             ?? .unreachable(monitor.endpoint, reason: "\(gap.subject): \(gap.reason)")
@@ -134,10 +138,10 @@ package struct Check {
         let result =
             (delay == nil ? [] : ["incomplete"]) + verdict.counts().map(\.text)
             + (verdict.alarms.isEmpty ? [isComplete ? "no problems" : "no problem seen"] : [])
-        let muted = verdict.muted.isEmpty ? [] : ["\(verdict.muted.count.grouped) muted"]
-        let last =
-            "\(monitor.endpoint): \((result + muted).joined(separator: ", ")); observed for \(Figures.wholeAge(monitor.time))"
-        return problems + gaps + [last]
+        let mutedCount = verdict.muted.isEmpty ? [] : ["\(verdict.muted.count.grouped) muted"]
+        let summaryLine =
+            "\(monitor.endpoint): \((result + mutedCount).joined(separator: ", ")); observed for \(Figures.wholeAge(monitor.time))"
+        return problems + gaps + [summaryLine]
     }
 
     func sentence(_ problem: Problem) -> String {

@@ -7,10 +7,10 @@ extension DrillReport {
     /// The drill's verdict and the number of skipped experiments, or the current step while the drill runs.
     package var summary: String {
         guard let verdict else { return "running, step \(max(1, checks.count))" }
-        let skipped = checks.count { $0.verdict == .skipped }
-        let held = checks.count { $0.verdict == .holds }
-        if verdict == .skipped, held > 0 { return "mostly skipped" }
-        return verdict.rawValue + (skipped > 0 && verdict == .holds ? ", \(skipped) skipped" : "")
+        let skippedCount = checks.count { $0.verdict == .skipped }
+        let heldCount = checks.count { $0.verdict == .holds }
+        if verdict == .skipped, heldCount > 0 { return "mostly skipped" }
+        return verdict.rawValue + (skippedCount > 0 && verdict == .holds ? ", \(skippedCount) skipped" : "")
     }
 
     /// How a line stands out. A step that is still running has no verdict.
@@ -26,11 +26,14 @@ extension DrillReport {
         }
         var lines: [(text: String, tone: Tone)] = []
         for check in checks {
-            let word = check.verdict ?? (verdict == nil ? nil : .unfinished)
+            // A step without a verdict is still running, unless the drill has ended.
+            let stepVerdict = check.verdict ?? (verdict == nil ? nil : .unfinished)
             lines.append(("", .plain))
-            lines += labelled("", "\(word?.rawValue.uppercased() ?? "RUNNING"): \(check.claim)", .verdict(word))
+            lines += labelled(
+                "", "\(stepVerdict?.rawValue.uppercased() ?? "RUNNING"): \(check.claim)", .verdict(stepVerdict))
             if check.verdict != nil { lines += labelled("  did  ", check.did, .dim) }
-            lines += labelled(word == .skipped ? "  why  " : "  saw  ", check.saw, word == .skipped ? .dim : .plain)
+            lines += labelled(
+                stepVerdict == .skipped ? "  why  " : "  saw  ", check.saw, stepVerdict == .skipped ? .dim : .plain)
             for (place, line) in (check.table?.lines(width: width - 7) ?? []).enumerated() {
                 lines.append(("       " + line, place == 0 ? .dim : .plain))
             }
@@ -47,9 +50,9 @@ extension DrillReport.Table {
 
     /// The headings and the rows, with bars if there is room. Columns of numbers are right-aligned.
     fileprivate func lines(width: Int) -> [String] {
-        let all = [heads] + rows
+        let allRows = [heads] + rows
         let columns = heads.indices.map { place -> [String] in
-            let cells = all.map { $0.dropFirst(place).first ?? "" }
+            let cells = allRows.map { $0.dropFirst(place).first ?? "" }
             let widest = cells.map(\.count).max() ?? 0
             let isNumber = cells.dropFirst().allSatisfy { $0.allSatisfy { $0.isNumber || ",.× %".contains($0) } }
             return cells.map { cell in
@@ -58,14 +61,14 @@ extension DrillReport.Table {
             }
         }
         let maxValue = bars.max() ?? 0
-        return all.indices.map { row in
+        return allRows.indices.map { row in
             var line = columns.map { $0[row] }.joined(separator: "  ")
             let barWidth = min(Self.maxBar, width - line.count - 2)
-            if barWidth >= Self.minBar, maxValue > 0, bars.indices.contains(row - 1), bars[row - 1] > 0 {
-                line +=
-                    "  "
-                    + String(
-                        repeating: "▇", count: max(1, Int((bars[row - 1] / maxValue * Double(barWidth)).rounded())))
+            // The first row holds the headings and has no bar.
+            let barIndex = row - 1
+            if barWidth >= Self.minBar, maxValue > 0, bars.indices.contains(barIndex), bars[barIndex] > 0 {
+                let length = max(1, Int((bars[barIndex] / maxValue * Double(barWidth)).rounded()))
+                line += "  " + String(repeating: "▇", count: length)
             }
             while line.last == " " { line.removeLast() }
             return line

@@ -45,7 +45,8 @@ package struct EventHistory: Sendable {
 
     /// Adds what has changed since the last state. The first event says which broker is being watched.
     package mutating func observe(_ monitor: MonitorState) {
-        guard monitor.overview.value != nil || !monitor.cluster.nodes.isEmpty, monitor.time != seenAt else { return }
+        let hasData = monitor.overview.value != nil || !monitor.cluster.nodes.isEmpty
+        guard hasData, monitor.time != seenAt else { return }
         let now = monitor.wallClock + monitor.time / .seconds(1)
         if seenAt == nil {
             let text = "started watching \(monitor.capabilities?.productTitle ?? monitor.endpoint)"
@@ -62,36 +63,37 @@ package struct EventHistory: Sendable {
             ClusterTimeline.Event(
                 at: $0.at, kind: $0.kind, node: $0.node, queue: $0.queue, state: $0.state, fault: $0.fault)
         }
-        add(
-            zip(keys, log.events).filter { !told.contains($0.0) }.map { _, event in
-                LoggedEvent(
-                    time: log.wallClock(at: event.at),
-                    kind: event.loggedKind,
-                    level: event.level, subject: event.subject,
-                    text: event.words)
-            })
+        let newEvents = zip(keys, log.events).filter { key, _ in !told.contains(key) }.map { _, event in
+            LoggedEvent(
+                time: log.wallClock(at: event.at), kind: event.loggedKind, level: event.level, subject: event.subject,
+                text: event.words)
+        }
+        add(newEvents)
         if !keys.isEmpty { told = Set(keys) }
     }
 
     private mutating func observeProblems(_ monitor: MonitorState, at now: Double) {
         let log = monitor.problems
         if partition != monitor.cluster.partition {
-            let ended = partition.map {
+            let endEvent = partition.map {
                 LoggedEvent(time: now, kind: .node, level: .good, subject: "cluster", text: "ended: partition: " + $0)
             }
             partition = monitor.cluster.partition
-            let begun = partition.map {
+            let startEvent = partition.map {
                 LoggedEvent(time: now, kind: .node, level: .critical, subject: "cluster", text: "partition: " + $0)
             }
-            add([ended, begun].compactMap { $0 })
+            add([endEvent, startEvent].compactMap { $0 })
         }
         guard log.revision != revision else { return }
         // The cluster's log already reports nodes and links, and more precisely.
-        let open = log.open.filter { $0.severity > .info && ![.nodeDown, .partition].contains($0.kind) }
+        let openProblems = log.open.filter { $0.severity > .info && ![.nodeDown, .partition].contains($0.kind) }
         let previousSeverities = problems
         revision = log.revision
-        problems = Dictionary(open.map { ($0.key, max($0.severity, previousSeverities[$0.key] ?? .info)) }) { $1 }
-        var news = open.filter { previousSeverities[$0.key] ?? .info < $0.severity }.map { LoggedEvent($0, at: now) }
+        problems = Dictionary(openProblems.map { ($0.key, max($0.severity, previousSeverities[$0.key] ?? .info)) }) {
+            $1
+        }
+        let newOrWorseProblems = openProblems.filter { $0.severity > (previousSeverities[$0.key] ?? .info) }
+        var newEvents = newOrWorseProblems.map { LoggedEvent($0, at: now) }
         for key in previousSeverities.keys where problems[key] == nil {
             // A problem that was replaced by another one of the same object has not been resolved.
             guard let problem = (log.ended + log.open).last(where: { $0.key == key }), !problem.isSuperseded else {
@@ -105,11 +107,11 @@ package struct EventHistory: Sendable {
                 end.level = .good
                 end.text = "ended: " + end.text
             }
-            news.append(end)
+            newEvents.append(end)
         }
-        add(Array(news.prefix(Self.maxAtOnce)))
-        guard news.count > Self.maxAtOnce else { return }
-        let more = "\((news.count - Self.maxAtOnce).grouped) more problems began or ended"
+        add(Array(newEvents.prefix(Self.maxAtOnce)))
+        guard newEvents.count > Self.maxAtOnce else { return }
+        let more = "\((newEvents.count - Self.maxAtOnce).grouped) more problems began or ended"
         add([LoggedEvent(time: now, kind: .problem, level: .warning, subject: "broker", text: more)])
     }
 }

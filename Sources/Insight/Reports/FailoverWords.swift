@@ -11,6 +11,7 @@ package enum FailoverWords {
     /// Formats a duration in at most seven columns: "84 ms", "1.23 s", "7.0 s", "2 min".
     package static func span(_ milliseconds: Double) -> String {
         let value = max(0, milliseconds)
+        // Each limit is the value that would be rounded up to the next format.
         switch value {
         case ..<999.5: return "\(Int(value.rounded())) ms"
         case ..<9_995: return hundredths(value / 1_000) + " s"
@@ -30,9 +31,9 @@ package enum FailoverWords {
         let sign = milliseconds < 0 ? "-" : "+"
         let value = abs(milliseconds)
         if precision >= tenthOfSecond || value >= 99_999 { return sign + tenths(min(value, 9e9) / 1_000) }
-        let whole = Int(value.rounded())
-        let rest = String(whole % 1_000)
-        return "\(sign)\(whole / 1_000).\(String(repeating: "0", count: 3 - rest.count))\(rest)"
+        let totalMilliseconds = Int(value.rounded())
+        let decimals = String(totalMilliseconds % 1_000)
+        return "\(sign)\(totalMilliseconds / 1_000).\(String(repeating: "0", count: 3 - decimals.count))\(decimals)"
     }
 
     /// Formats the time of an event after the incident. If the event was found by polling, it may have happened
@@ -111,12 +112,13 @@ extension Cluster {
     /// A short summary of the nodes that are not running: "2 nodes down", "2 nodes cut off", "no majority". Nil if
     /// there are fewer than two such nodes.
     package var absentNodes: String? {
-        let absent = nodes.filter { $0.state != .running && $0.state != .unknown }
-        guard absent.count > 1 else { return nil }
+        let affectedNodes = nodes.filter { $0.state != .running && $0.state != .unknown }
+        guard affectedNodes.count > 1 else { return nil }
         guard !lacksMajority else { return "no majority" }
-        let states = Set(absent.map { $0.state == .crashed ? .down : $0.state })
-        let word = states.count == 1 ? states.first.map { $0 == .minority ? "in a minority" : $0.rawValue } : nil
-        return "\(absent.count) nodes \(word ?? "out of service")"
+        let states = Set(affectedNodes.map { $0.state == .crashed ? .down : $0.state })
+        let commonState = states.count == 1 ? states.first : nil
+        let word = commonState.map { $0 == .minority ? "in a minority" : $0.rawValue }
+        return "\(affectedNodes.count) nodes \(word ?? "out of service")"
     }
 
     /// The sides of a partition: "mq-1 | mq-2 mq-3". Nil without one.

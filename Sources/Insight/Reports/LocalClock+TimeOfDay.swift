@@ -3,9 +3,13 @@ package import WarrenManagementModel
 extension LocalClock {
     /// The seconds since midnight of "14:02" or "14:02:10"; nil for any other text.
     package static func secondsOfDay(_ text: some StringProtocol) -> Int? {
+        // A part that is not a number becomes `.max`, which fails the range checks below.
         let parts = text.split(separator: ":", omittingEmptySubsequences: false).map { UInt8($0) ?? .max }
         guard (2...3).contains(parts.count), parts[0] < 24, parts.allSatisfy({ $0 < 60 }) else { return nil }
-        return zip(parts, [3_600, 60, 1]).reduce(0) { $0 + Int($1.0) * $1.1 }
+        let hours = Int(parts[0])
+        let minutes = Int(parts[1])
+        let seconds = parts.count == 3 ? Int(parts[2]) : 0
+        return hours * 3_600 + minutes * 60 + seconds
     }
 
     /// The time at which this clock shows `secondsOfDay` seconds since midnight, within 12 hours of `time`. The result

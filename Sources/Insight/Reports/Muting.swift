@@ -24,7 +24,8 @@ package struct Muting {
     /// Until when a problem is muted, in seconds since 1970. Infinity if the mute never expires, and nil if it is not
     /// muted.
     package func end(of problem: Problem) -> Double? {
-        isConfigured(problem) ? .infinity : mutes.mute(of: problem, at: now).map { $0.until ?? .infinity }
+        if isConfigured(problem) { return .infinity }
+        return mutes.mute(of: problem, at: now).map { $0.until ?? .infinity }
     }
 
     /// Whether the configuration mutes a problem, so that it cannot be unmuted from the console.

@@ -24,26 +24,26 @@ package struct NagiosReport {
 
     /// - Parameter least: The lowest severity that changes the state; nil if none does. A note counts as a warning.
     package init(_ check: Check, failingFrom least: Problem.Severity?) {
-        let failing = check.problems(from: least)
+        let failingProblems = check.problems(from: least)
         let obstacle = check.failure?.message ?? check.delay
         let isBrokerDown = check.monitor.status.error?.isRefusal == false
-        if isBrokerDown || failing.contains(where: { $0.severity == .critical }) {
+        if isBrokerDown || failingProblems.contains(where: { $0.severity == .critical }) {
             state = .critical
-        } else if !failing.isEmpty {
+        } else if !failingProblems.isEmpty {
             state = .warning
         } else {
             state = obstacle == nil ? .ok : .unknown
         }
-        let all = check.problems(from: .info)
-        let worst = failing.max { $0.severity < $1.severity }.map { check.sentence($0.problem) }
-        let parts = check.verdict.counts().map(\.text) + [worst, obstacle].compactMap { $0 }
-        let calm = check.verdict.notChecked.isEmpty ? "no problems" : "no problem seen"
-        summary = parts.isEmpty ? calm : parts.joined(separator: "; ")
+        let allProblems = check.problems(from: .info)
+        let worstSentence = failingProblems.max { $0.severity < $1.severity }.map { check.sentence($0.problem) }
+        let parts = check.verdict.counts().map(\.text) + [worstSentence, obstacle].compactMap { $0 }
+        let allClearText = check.verdict.notChecked.isEmpty ? "no problems" : "no problem seen"
+        summary = parts.isEmpty ? allClearText : parts.joined(separator: "; ")
         details = check.lines
         // Report "U" (unknown) after an incomplete check, because a partial count would be graphed as if it were
         // correct.
         performanceData = Problem.Severity.allCases.reversed().map { severity in
-            let count = obstacle == nil ? String(all.count { $0.severity == severity }) : "U"
+            let count = obstacle == nil ? String(allProblems.count { $0.severity == severity }) : "U"
             return "\(severity.word)=\(count);;;0"
         }.joined(separator: " ")
     }

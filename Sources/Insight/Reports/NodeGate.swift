@@ -46,11 +46,11 @@ package struct NodeGate {
     ) {
         self.question = question
         self.node = node
-        let all =
+        let allObjections =
             question == .safeToStop
             ? StopCheck(of: node, state, census: census).objections : StopCheck.lag(of: node, state, census: census)
-        accepted = all.filter { $0.risk.map(risks.contains) == true }
-        objections = all.filter { $0.risk.map(risks.contains) != true }
+        accepted = allObjections.filter { $0.risk.map(risks.contains) == true }
+        objections = allObjections.filter { $0.risk.map(risks.contains) != true }
     }
 
     /// Observes a broker until the answer is yes or the time is up.
@@ -70,7 +70,7 @@ package struct NodeGate {
             publish.yield($0)
         }
         let polling = Task { await client.run() }
-        let clock = Task {
+        let timer = Task {
             defer { publish.finish() }
             while true {
                 try await Task.sleep(for: tick)
@@ -79,12 +79,13 @@ package struct NodeGate {
         }
         defer {
             polling.cancel()
-            clock.cancel()
+            timer.cancel()
         }
         var state = MonitorState(endpoints: endpoints.map(\.address))
-        for await news in states {
-            state = news ?? state
-            guard news == nil else { continue }
+        for await newState in states {
+            state = newState ?? state
+            // Nil is a tick of the timer. The question is only evaluated on ticks.
+            guard newState == nil else { continue }
             state.time = client.now
             let overtime = state.time - times.observation - times.wait
             try state.requireNode(node, isWaiting: state.time < times.wait)
@@ -136,11 +137,14 @@ package struct NodeGate {
 }
 
 extension MonitorState {
+    /// Throws if the broker refuses the user or has never answered, or if the cluster is known to have no such node.
+    ///
     /// - Parameter isWaiting: Whether the broker may still be starting, so that it is no error if it cannot be reached.
     fileprivate func requireNode(_ name: String, isWaiting: Bool) throws(EndpointError) {
         if case .refused(let error) = status { throw error }
         if let error = status.error, capabilities == nil, !isWaiting { throw error }
-        guard cluster.hasAllNodes, !cluster.nodes.isEmpty, cluster[name] == nil else { return }
+        let knowsAllNodes = cluster.hasAllNodes && !cluster.nodes.isEmpty
+        guard knowsAllNodes, cluster[name] == nil else { return }
         throw .notFound("node '\(name)'; the cluster has \(cluster.nodes.map(\.name).joined(separator: ", "))")
     }
 }

@@ -25,14 +25,14 @@ package struct PrometheusReport {
         self.broker = broker
         let isComplete = check.failure == nil && check.delay == nil
         addSuccess(isComplete)
-        let open = check.problems(from: .info)
+        let openProblems = check.problems(from: .info)
         let counts: [Series] = Problem.Severity.allCases.reversed().map { severity in
-            ([("severity", severity.word)], open.count { $0.severity == severity })
+            ([("severity", severity.word)], openProblems.count { $0.severity == severity })
         }
         add("warren_problems", "The number of problems that are not muted.", isComplete ? counts : [])
-        let problems = open.map { Self.series(of: $0, isMuted: false) }
-        let muted = check.verdict.muted.map { Self.series(of: $0, isMuted: true) }
-        add("warren_problem", "1 for each problem. Its effects are not listed.", problems + muted)
+        let unmutedSeries = openProblems.map { Self.series(of: $0, isMuted: false) }
+        let mutedSeries = check.verdict.muted.map { Self.series(of: $0, isMuted: true) }
+        add("warren_problem", "1 for each problem. Its effects are not listed.", unmutedSeries + mutedSeries)
         let gaps: [Series] = check.verdict.notChecked.map { ([("what", $0.subject)], 1) }
         add("warren_not_checked", "1 for each part of the broker that was not checked.", gaps)
     }

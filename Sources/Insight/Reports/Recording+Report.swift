@@ -18,21 +18,23 @@ extension Recording {
     package func report(utcOffset: Duration, since: Int? = nil, until: Int? = nil) throws(RecordingError) -> String {
         let clock = LocalClock(offset: utcOffset)
         let times = past.moments.map(\.wallClock)
-        let first = times.first ?? 0
-        let last = times.last ?? 0
-        let start = since.map { clock.moment(showing: $0, near: (first + last) / 2) } ?? -.infinity
-        let end = until.map { clock.moment(showing: $0, near: (first + last) / 2) } ?? .infinity
-        guard let from = times.firstIndex(where: { $0 >= start }), let to = times.lastIndex(where: { $0 <= end }),
-            from <= to
+        let firstTime = times.first ?? 0
+        let lastTime = times.last ?? 0
+        let start = since.map { clock.moment(showing: $0, near: (firstTime + lastTime) / 2) } ?? -.infinity
+        let end = until.map { clock.moment(showing: $0, near: (firstTime + lastTime) / 2) } ?? .infinity
+        guard let firstIndex = times.firstIndex(where: { $0 >= start }),
+            let lastIndex = times.lastIndex(where: { $0 <= end }),
+            firstIndex <= lastIndex
         else {
             throw RecordingError(
                 description:
-                    "nothing was recorded in that time; the recording is from \(clock.time(first)) to \(clock.time(last))"
+                    "nothing was recorded in that time; the recording is from \(clock.time(firstTime)) to \(clock.time(lastTime))"
             )
         }
-        let state = past.state(at: to)
+        let state = past.state(at: lastIndex)
         return Report(
-            recording: self, offset: utcOffset, times: start...max(start, end), moments: Array(past.moments[from...to]),
+            recording: self, offset: utcOffset, times: start...max(start, end),
+            moments: Array(past.moments[firstIndex...lastIndex]),
             last: state,
             shortNames: ShortNames(state.cluster.nodes.map(\.name))
         ).text
@@ -87,14 +89,14 @@ private struct Report {
         let end = last.wallClock + last.time / .seconds(1)
         let day = Date(timeIntervalSince1970: start + offset / .seconds(1)).formatted(.iso8601.year().month().day())
         let zone = offset == .zero ? "UTC" : "UTC\(offset < .zero ? "" : "+")\((offset / .seconds(3_600)).formatted())"
-        let timeline = events.filter { !$0.subject.hasPrefix(ProbeReading.prefix) }.sorted {
-            $0.time < $1.time
-        }.map { [clock($0.time), $0.subject, $0.text] }
+        let eventsWithoutProbe = events.filter { !$0.subject.hasPrefix(ProbeReading.prefix) }
+        let timeline = eventsWithoutProbe.sorted { $0.time < $1.time }.map { [clock($0.time), $0.subject, $0.text] }
         let nodes = nodes
         let queues = queues
         let scope =
             "\(last.capabilities?.productTitle ?? "The broker") was watched on \(day) from \(clock(start)) to \(clock(end)) \(zone)."
-        let legend = log.nodes.prefix(shortNames.isPreferred ? 1 : 0).first.map {
+        let exampleNode = shortNames.isPreferred ? log.nodes.first : nil
+        let legend = exampleNode.map {
             "Nodes have short names here: \(escaped($0.name)) is \(escaped($0.name, isWhole: true))."
         }
         let lead = longestOutage(nodes, queues).map { [$0] } ?? []
@@ -128,31 +130,36 @@ private struct Report {
 
     /// A few lines, for a ticket.
     private func summary(_ nodes: [Absence], _ queues: [QueueOutage]) -> [String] {
-        let unseen = unobserved.reduce(0) { $0 + $1.least }
-        let waited = zip(moments, moments.dropFirst()).filter { $0.0.state.cluster.isWaitingForUnknownNode }
-            .reduce(0) { $0 + ($1.1.state.time - $1.0.state.time) / .milliseconds(1) }
+        let unobservedTime = unobserved.reduce(0) { $0 + $1.least }
+        let waitingTime = zip(moments, moments.dropFirst()).reduce(0.0) { total, pair in
+            let (moment, nextMoment) = pair
+            guard moment.state.cluster.isWaitingForUnknownNode else { return total }
+            return total + (nextMoment.state.time - moment.state.time) / .milliseconds(1)
+        }
         let absences = absences(nodes)
-        let affected = queues.map(\.name).distinctNames
+        let queueNames = queues.map(\.name).distinctNames
         let alarms = events.filter { $0.kind == .alarm }
         let alarm = alarms.first { $0.level != .good }.map { alarm in
             let end = alarms.first { $0.level == .good && $0.subject == alarm.subject }.map { " to " + clock($0.time) }
             return "From \(clock(alarm.time))\(end ?? ""), \(alarm.subject): \(alarm.text)."
         }
         // A queue's problem that is older than the recording is not part of the incident.
-        let lasting = Verdict(last.problems).alarms.map(\.problem).filter { $0.kind.isOfCluster || $0.isBeginKnown }
+        let remainingProblems = Verdict(last.problems).alarms.map(\.problem).filter {
+            $0.kind.isOfCluster || $0.isBeginKnown
+        }
         let lines: [[String?]] = [
             [
                 (absences.isEmpty ? "No node was seen to fail" : listed(absences)) + ".",
-                absences.isEmpty && waited >= Self.minNotableWait
-                    ? "For \(FailoverWords.span(waited)), the broker waited for an unidentified node."
+                absences.isEmpty && waitingTime >= Self.minNotableWait
+                    ? "For \(FailoverWords.span(waitingTime)), the broker waited for an unidentified node."
                     : nil,
-                unseen > 0 ? "For \(FailoverWords.span(unseen)), nothing was observed." : nil,
+                unobservedTime > 0 ? "For \(FailoverWords.span(unobservedTime)), nothing was observed." : nil,
             ],
             [
                 alarm,
-                affected.isEmpty
+                queueNames.isEmpty
                     ? nil
-                    : "Of the watched queues, \(affected.listed) \(affected.count == 1 ? "was" : "were") affected.",
+                    : "Of the watched queues, \(queueNames.listed) \(queueNames.count == 1 ? "was" : "were") affected.",
             ],
             [
                 clients.map(lossSentence),
@@ -163,7 +170,7 @@ private struct Report {
                 },
             ],
             [last.aftermath.text],
-            [lasting.isEmpty ? nil : "At the end: \(listed(lasting.map(\.clause)))."],
+            [remainingProblems.isEmpty ? nil : "At the end: \(listed(remainingProblems.map(\.clause)))."],
         ]
         return lines.map { $0.compactMap { $0 }.joined(separator: " ") }.filter { !$0.isEmpty }
     }
@@ -186,14 +193,18 @@ private struct Report {
     /// What happened to each node, the longest absence first. Brief transitions between states appear only in the
     /// table.
     private func absences(_ nodes: [Absence]) -> [String] {
-        let known = nodes.filter(\.isKnown)
-        let absences = known.sorted { $0.milliseconds > $1.milliseconds }.map(\.node).distinctNames.map { name in
-            let all = known.filter { $0.node == name }
-            let long = all.filter(\.isLong)
-            let shown = long.isEmpty ? [all[0]] : Array(long.prefix(Self.maxListed))
-            let repeats = all.count { $0.state == shown[0].state } - shown.count { $0.state == shown[0].state }
-            return shown[0].outage.words + shown.dropFirst().map { ", later \($0.state) for \($0.length)" }.joined()
-                + (repeats > 0 ? ", and \(shown[0].state) \(repeats.counting("more time"))" : "")
+        let knownAbsences = nodes.filter(\.isKnown)
+        let nodeNames = knownAbsences.sorted { $0.milliseconds > $1.milliseconds }.map(\.node).distinctNames
+        let absences = nodeNames.map { name -> String in
+            let nodeAbsences = knownAbsences.filter { $0.node == name }
+            let longAbsences = nodeAbsences.filter(\.isLong)
+            let listedAbsences = longAbsences.isEmpty ? [nodeAbsences[0]] : Array(longAbsences.prefix(Self.maxListed))
+            let firstAbsence = listedAbsences[0]
+            func hasFirstState(_ absence: Absence) -> Bool { absence.state == firstAbsence.state }
+            let unlistedRepeats = nodeAbsences.count(where: hasFirstState) - listedAbsences.count(where: hasFirstState)
+            let laterClauses = listedAbsences.dropFirst().map { ", later \($0.state) for \($0.length)" }
+            return firstAbsence.outage.words + laterClauses.joined()
+                + (unlistedRepeats > 0 ? ", and \(firstAbsence.state) \(unlistedRepeats.counting("more time"))" : "")
         }
         let verbs: [ClusterTimeline.Event.Kind: String] = [.removed: "was removed", .joined: "joined"]
         return absences
@@ -217,18 +228,22 @@ private struct Report {
 
     private func clock(logged time: Double) -> String { clock(log.wallClock(at: time)) }
 
+    /// Escapes the characters that have a meaning in Markdown, and shortens node names if short names are preferred.
+    ///
     /// - Parameter isWhole: Whether the nodes keep their full names.
     private func escaped(_ text: String, isWhole: Bool = false) -> String {
-        (isWhole || !shortNames.isPreferred ? text : shortNames.shorten(text)).visible.map {
+        let shortensNames = shortNames.isPreferred && !isWhole
+        let plainText = shortensNames ? shortNames.shorten(text) : text
+        return plainText.visible.map {
             "\\|<[*`".contains($0) ? "\\\($0)" : String($0)
         }.joined()
     }
 
     private func table(_ heads: [String], _ rows: [[String]], otherwise: String = "Nothing.") -> String {
         guard !rows.isEmpty else { return otherwise }
-        let filled = heads.indices.filter { column in rows.contains { !$0[column].isEmpty } }
+        let nonEmptyColumns = heads.indices.filter { column in rows.contains { !$0[column].isEmpty } }
         return ([heads, heads.map { _ in "---" }] + rows)
-            .map { row in "| " + filled.map { escaped(row[$0]) }.joined(separator: " | ") + " |" }
+            .map { row in "| " + nonEmptyColumns.map { escaped(row[$0]) }.joined(separator: " | ") + " |" }
             .joined(separator: "\n")
     }
 
@@ -266,11 +281,13 @@ private struct Report {
             if period.state == .unknown { return !gaps.contains(period.from) && period.least >= Self.minNotableUnknown }
             return period.state != .starting || period.least >= Self.minNotableStart
         }
-        let ofNodes = names.sorted().flatMap { name in log.periods(ofNode: name).filter(isNotable).map { (name, $0) } }
-        let ofLinks = log.linkPeriods.map {
+        let nodePeriods = names.sorted().flatMap { name in
+            log.periods(ofNode: name).filter(isNotable).map { (name, $0) }
+        }
+        let linkPeriods = log.linkPeriods.map {
             ("The link " + ($0.begin.link ?? []).sorted().joined(separator: " – "), $0)
         }
-        let seen = (ofNodes + ofLinks).filter { isInTime($0.1) }.map { name, period in
+        let observedAbsences = (nodePeriods + linkPeriods).filter { isInTime($0.1) }.map { name, period in
             let isSlow = if case .link(_, _, .slow)? = period.begin.fault { true } else { false }
             return Absence(
                 node: name, state: period.state?.rawValue ?? (isSlow ? "slow" : "cut"), from: begin(of: period),
@@ -278,7 +295,7 @@ private struct Report {
                 begin: period.from, milliseconds: period.likelyLength,
                 isKnown: period.state != .unknown, isLong: period.least >= Self.minLongAbsence)
         }
-        let unseen = log.events.filter { $0.kind == .restarted && isInTime(until: $0.at) }.map { restart in
+        let unseenRestarts = log.events.filter { $0.kind == .restarted && isInTime(until: $0.at) }.map { restart in
             Absence(
                 node: restart.node, state: "down",
                 from: "between \(clock(logged: restart.earliest)) and \(clock(logged: restart.at))",
@@ -287,7 +304,7 @@ private struct Report {
                 begin: restart.earliest, milliseconds: restart.at - restart.earliest, isKnown: true, isLong: true,
                 isUnseenRestart: true)
         }
-        return (seen + unseen).sorted { $0.begin < $1.begin }
+        return (observedAbsences + unseenRestarts).sorted { $0.begin < $1.begin }
     }
 
     private func begin(of period: ClusterLog.Period) -> String {
@@ -301,11 +318,13 @@ private struct Report {
         let end = period.end == nil && log.now - period.until < Self.endTolerance ? ", to the end" : ""
         guard log.isPolled, period.state != .unknown else { return FailoverWords.span(least) + end }
         guard least >= Self.minKnownLength || period.most != nil else { return "an unknown time" }
-        let back = log.events.first {
-            period.most == nil && period.state != nil && period.begin.queue == nil && $0.at > period.from
-                && $0.node == period.begin.node && $0.state == .running
-        }.map { " (back by \(clock(logged: $0.at)))" }
-        return FailoverWords.length(least: least, most: period.most) + (back ?? end)
+        // If a node's absence has no upper bound, say when the node was next seen running.
+        let isUnboundedNodeAbsence = period.most == nil && period.state != nil && period.begin.queue == nil
+        let returnEvent = log.events.first {
+            isUnboundedNodeAbsence && $0.at > period.from && $0.node == period.begin.node && $0.state == .running
+        }
+        let returnNote = returnEvent.map { " (back by \(clock(logged: $0.at)))" }
+        return FailoverWords.length(least: least, most: period.most) + (returnNote ?? end)
     }
 
     /// What each failure did to each watched queue. A timeline keeps only a minute of confirms, so each failure is read
@@ -313,36 +332,37 @@ private struct Report {
     private var queues: [QueueOutage] {
         guard !log.isPolled else { return polledQueues }
         let incidents = log.incidents
-        let all = recording.past.moments
+        let allMoments = recording.past.moments
         return incidents.enumerated().flatMap { number, incident -> [QueueOutage] in
-            let next = incidents.dropFirst(number + 1).first?.earliest ?? .infinity
-            let until = min(next, incident.at + Incident.repairSpan, log.now + 1)
-            guard isInTime(until: log.repair(after: incident).map { min($0.upperBound, next) } ?? until) else {
-                return []
-            }
-            let place = max(
-                all.lastIndex { $0.timeline.now < until } ?? 0, all.firstIndex { $0.timeline.now >= incident.at } ?? 0)
+            let nextIncidentStart = incidents.dropFirst(number + 1).first?.earliest ?? .infinity
+            let until = min(nextIncidentStart, incident.at + Incident.repairSpan, log.now + 1)
+            let repairEnd = log.repair(after: incident).map { min($0.upperBound, nextIncidentStart) } ?? until
+            guard isInTime(until: repairEnd) else { return [] }
+            // Use the last moment that belongs to this incident, but none from before the incident.
+            let lastIndexOfIncident = allMoments.lastIndex { $0.timeline.now < until } ?? 0
+            let firstIndexOfIncident = allMoments.firstIndex { $0.timeline.now >= incident.at } ?? 0
+            let place = max(lastIndexOfIncident, firstIndexOfIncident)
             let timeline = FailoverTimeline(recording.past.state(at: place).clusterLog, width: 1, incident: incident)
-            let began = clock(logged: incident.at)
+            let startTime = clock(logged: incident.at)
             // The outages of the probe's queues are reported in the section on messages.
-            return timeline.queues.filter { !$0.id.name.hasPrefix(ProbeReading.prefix) }.filter {
-                $0.leaderlessTime != nil || $0.outage.gap != nil || $0.wasDown
-            }.map { queue in
-                let down = FailoverWords.downTime(queue, precision: timeline.precision)
-                let leaderless =
-                    queue.leaderlessTime != nil ? FailoverWords.leadership(queue) : down ?? Figures.notProvided
+            let userQueues = timeline.queues.filter { !$0.id.name.hasPrefix(ProbeReading.prefix) }
+            let affectedQueues = userQueues.filter { $0.leaderlessTime != nil || $0.outage.gap != nil || $0.wasDown }
+            return affectedQueues.map { queue in
+                let downTimeText = FailoverWords.downTime(queue, precision: timeline.precision)
+                let leaderlessText =
+                    queue.leaderlessTime != nil ? FailoverWords.leadership(queue) : downTimeText ?? Figures.notProvided
                 let span = queue.downTime ?? queue.leaderlessTime
                 let trouble =
                     queue.outage.gap == nil
-                    ? "was unavailable for \(leaderless)" : "confirmed nothing for \(FailoverWords.outage(queue))"
+                    ? "was unavailable for \(leaderlessText)" : "confirmed nothing for \(FailoverWords.outage(queue))"
                 return QueueOutage(
                     name: queue.id.name,
                     cells: [
-                        queue.id.name, "\(began) \(incident.cause.subject) \(incident.verb(nil))", leaderless,
+                        queue.id.name, "\(startTime) \(incident.cause.subject) \(incident.verb(nil))", leaderlessText,
                         queue.isMeasured ? FailoverWords.outage(queue) : "not measured",
                     ],
                     outage: (
-                        "\(queue.id.name) \(trouble), from \(began)",
+                        "\(queue.id.name) \(trouble), from \(startTime)",
                         queue.outage.milliseconds ?? span?.most ?? span?.least ?? 0
                     ))
             }
@@ -404,9 +424,11 @@ private struct Report {
             ("Connections", { $0.overview.value?.objectTotals.connections }, { $0.grouped }),
             ("Memory of one node", { $0.nodes.value?.compactMap(\.memUsed).max() }, { Figures.bytes($0) }),
         ]
-        return figures.compactMap { name, read, write in
-            moments.compactMap { moment in read(moment.state).map { ($0, moment.state.time) } }.max { $0.0 < $1.0 }
-                .map { [name, write($0), clock($1)] }
+        return figures.compactMap { name, read, format -> [String]? in
+            let samples = moments.compactMap { moment in read(moment.state).map { (value: $0, time: moment.state.time) }
+            }
+            guard let peak = samples.max(by: { $0.value < $1.value }) else { return nil }
+            return [name, format(peak.value), clock(peak.time)]
         }
     }
 
@@ -424,11 +446,12 @@ private struct Report {
             "Anything from \(clock(logged: $0.from)) to \(clock(logged: $0.until)): "
                 + "no node answered, or the console was not running."
         }
-        var since: Duration?
+        var staleSince: Duration?
         for (place, moment) in moments.enumerated() {
-            let isOld = moment.state.status != .live || moment.state.cluster.hasHangingLists
-            if isOld, since == nil { since = moment.state.queues.sampledAt ?? moment.state.time }
-            guard !isOld || place == moments.count - 1, let start = since.take(),
+            let isStale = moment.state.status != .live || moment.state.cluster.hasHangingLists
+            if isStale, staleSince == nil { staleSince = moment.state.queues.sampledAt ?? moment.state.time }
+            let endsStalePeriod = !isStale || place == moments.count - 1
+            guard endsStalePeriod, let start = staleSince.take(),
                 moment.state.time - start > Self.minStaleTime
             else { continue }
             gaps.append("Rates and lists from \(clock(start)) to \(clock(moment.state.time)): none were reported.")

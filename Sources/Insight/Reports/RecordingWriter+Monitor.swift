@@ -77,9 +77,11 @@ extension RecordingWriter {
     /// The queues worth reading individually on a broker with many: those with a problem, and the fullest.
     private static func queuesToRead(_ monitor: MonitorState) -> [QueueID] {
         let vhost = monitor.wantedQueues.vhost
-        let troubled = monitor.problems.open.map(\.subject).filter {
-            $0.type == .queue && $0.vhost.exact == (vhost ?? $0.vhost).exact
+        let troubledQueues = monitor.problems.open.map(\.subject).filter { subject in
+            let isInVhost = vhost.map { $0.exact == subject.vhost.exact } ?? true
+            return subject.type == .queue && isInVhost
         }
-        return (troubled.prefix(maxTroubledQueues).map(\.id) + (monitor.counted?.fullest ?? [])).uniqued()
+        let fullestQueues = monitor.counted?.fullest ?? []
+        return (troubledQueues.prefix(maxTroubledQueues).map(\.id) + fullestQueues).uniqued()
     }
 }

@@ -44,7 +44,8 @@ extension ConsoleState {
         case .stopMove: return stopActivity()
         case .pause:
             playback?.isPlaying.toggle()
-            return leavePast() ? [] : [.monitor(.pause(!monitor.isPaused))]
+            let wasShowingPast = leavePast()
+            return wasShowingPast ? [] : [.monitor(.pause(!monitor.isPaused))]
         case .past, .future: travel(action == .past ? -1 : 1)
         case .faster: playback?.speedUp()
         case .savePast: return savePast()
@@ -68,8 +69,8 @@ extension ConsoleState {
     private mutating func savePast() -> [Effect] {
         var past = past
         past.close()
-        guard let first = past.moments.first?.state else { return refuse("The broker has not answered yet.") }
-        let events = eventHistory.events.filter { $0.time >= first.wallClock }
+        guard let oldestState = past.moments.first?.state else { return refuse("The broker has not answered yet.") }
+        let events = eventHistory.events.filter { $0.time >= oldestState.wallClock }
         return [.save(SavePast(past: past, events: events, broker: brokerName))]
     }
 }

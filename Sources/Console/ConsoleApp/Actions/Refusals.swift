@@ -6,19 +6,23 @@ extension ConsoleState {
     /// The panels for features that this broker lacks. They are left out of the tabs, menus, help and completions, but
     /// their keys and commands still explain why they are unavailable.
     var hiddenPanels: [PanelID] {
-        PanelID.allCases.filter { $0 != panel && $0.needs.contains { $0.isFeature && $0.refusal(self) != nil } }
+        PanelID.allCases.filter { other in
+            guard other != panel else { return false }
+            return other.needs.contains { $0.isFeature && $0.refusal(self) != nil }
+        }
     }
 
     /// The actions of the current panel or detail view, without those that open a hidden panel.
     var shownActions: [Action] {
-        let hidden = Set(hiddenPanels.map(\.name))
-        return keyScope.actions.filter { !hidden.contains($0.name) }
+        let hiddenNames = Set(hiddenPanels.map(\.name))
+        return keyScope.actions.filter { !hiddenNames.contains($0.name) }
     }
 
     /// Why an action cannot be done now on the selected object; `nil` if it can.
     package func refusal(of action: Action) -> String? {
-        refusal(ofAnyPlace: action) ?? panel.type.refusal(of: action.standIn(self) ?? action, self)
-            ?? (keyScope.offers(action) ? nil : "not available in \(keyScope.title)")
+        if let reason = refusal(ofAnyPlace: action) { return reason }
+        if let reason = panel.type.refusal(of: action.standIn(self) ?? action, self) { return reason }
+        return keyScope.offers(action) ? nil : "not available in \(keyScope.title)"
     }
 
     /// Like ``refusal(of:)``, but without the checks that depend on the current panel. A command that names its object

@@ -62,7 +62,8 @@ struct BulkRun: Sendable {
             if error.leavesResultUnknown { stop(because: "the last result is unknown") }
             // The step of the undo that restores the object has failed. Stop, because the later steps depend on that
             // object.
-            if undo != nil, done == 1 || sent?.job != nil {
+            let isRestoringStep = done == 1 || sent?.job != nil
+            if undo != nil, isRestoringStep {
                 isRestored = false
                 stop()
             }
@@ -86,26 +87,27 @@ struct BulkRun: Sendable {
 
     /// The progress, or at the end the result.
     var status: StatusMessage {
-        let gone =
-            (removed > 0
-                ? ", \(removed.grouped) messages deleted" : moved.map { ", " + $0.tally.words($0.order) } ?? "")
-            + caveats.map { "; " + $0 }.joined()
+        let messageCounts =
+            removed > 0
+            ? ", \(removed.grouped) messages deleted" : moved.map { ", " + $0.tally.words($0.order) } ?? ""
+        let details = messageCounts + caveats.map { "; " + $0 }.joined()
         if dropped > 0 {
             let errors = failed > 0 ? "\(failed) failed: \(firstError ?? "")" : nil
             let reasons = [stopReason, errors].compactMap { $0 }
-            let end = "\(verb): stopped after \(total - dropped) of \(total)\(gone)"
+            let summary = "\(verb): stopped after \(total - dropped) of \(total)\(details)"
             return StatusMessage(
-                outcome: reasons.isEmpty ? .note : .failed, text: ([end] + reasons).joined(separator: "; "))
+                outcome: reasons.isEmpty ? .note : .failed, text: ([summary] + reasons).joined(separator: "; "))
         }
         if !waiting.isEmpty || done < total {
-            let stop = waiting.isEmpty ? "" : "; esc stops it"
-            return StatusMessage(outcome: .pending, text: "\(verb): \(done) of \(total)\(gone)\(stop)")
+            let stopHint = waiting.isEmpty ? "" : "; esc stops it"
+            return StatusMessage(outcome: .pending, text: "\(verb): \(done) of \(total)\(details)\(stopHint)")
         }
         guard failed > 0 else {
             return StatusMessage(
-                outcome: caveats.isEmpty ? .accepted : .warning, text: "\(verb): \(total) of \(total) accepted\(gone)")
+                outcome: caveats.isEmpty ? .accepted : .warning,
+                text: "\(verb): \(total) of \(total) accepted\(details)")
         }
         return StatusMessage(
-            outcome: .failed, text: "\(verb): \(failed) of \(total) failed\(gone): \(firstError ?? "")")
+            outcome: .failed, text: "\(verb): \(failed) of \(total) failed\(details): \(firstError ?? "")")
     }
 }

@@ -59,8 +59,8 @@ extension ConfirmDialog: ConsoleDialog {
             if refusedPaste { lines.append(.text("Type the name; pasting is disabled.", .warning)) }
         }
         if !options.isEmpty { lines.append(.empty) }
-        lines += options.enumerated().map {
-            .choice(DialogLine.check($1.isOn), $1.label, isFocused: focus == .option($0))
+        lines += options.enumerated().map { index, option in
+            .choice(DialogLine.check(option.isOn), option.label, isFocused: focus == .option(index))
         }
         var buttons = [("Cancel", isFocused: focus == .cancel, isEnabled: true)]
         if stops.contains(.confirm) {
@@ -68,8 +68,8 @@ extension ConfirmDialog: ConsoleDialog {
             buttons.append((label, isFocused: focus == .confirm, isEnabled: canConfirm))
         }
         var title = "\(words.verb.capitalizedFirst) \(words.noun)?"
-        if case .known(let radius) = lookup, let lost = radius.lostMessages, lost > 0 {
-            title += " \(Figures.messages(lost)) will be deleted"
+        if case .known(let radius) = lookup, let lostCount = radius.lostMessages, lostCount > 0 {
+            title += " \(Figures.messages(lostCount)) will be deleted"
         }
         canvas.putDialog(title, lines + [.empty, .buttons(buttons)], badge: state.contextBadge, page: state.dialogPage)
     }

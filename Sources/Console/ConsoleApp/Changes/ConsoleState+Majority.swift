@@ -29,9 +29,10 @@ extension ConsoleState {
         {
             return "\(name) is cut off from the majority; connect to another node"
         }
-        let serving = nodes.count(where: \.isServing)
+        let servingCount = nodes.count(where: \.isServing)
         guard nodes.count > 1, monitor.cluster.lacksMajority else { return nil }
-        return "the cluster has no majority: \(serving) of \(nodes.count) nodes serving, \(nodes.count / 2 + 1) needed"
+        let majority = nodes.count / 2 + 1
+        return "the cluster has no majority: \(servingCount) of \(nodes.count) nodes serving, \(majority) needed"
     }
 
     /// Why an action must wait for the majority of the cluster; nil if it need not.

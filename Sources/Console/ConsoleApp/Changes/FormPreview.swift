@@ -26,9 +26,10 @@ extension ConsoleState {
             formPreview = nil
             return []
         }
-        guard let mutation = form.previewed, formPreview?.mutation != mutation,
-            form.openedAt == now || now - inputAt >= Self.restTime
-        else { return [] }
+        guard let mutation = form.previewed, formPreview?.mutation != mutation else { return [] }
+        let hasJustOpened = form.openedAt == now
+        let hasUserPaused = now - inputAt >= Self.restTime
+        guard hasJustOpened || hasUserPaused else { return [] }
         let ticket = nextTicket()
         formPreview = FormPreview(mutation: mutation, ticket: ticket)
         return [.reread(ticket, mutation)]
@@ -51,7 +52,8 @@ extension ConsoleState {
     func previewLines(of form: Form, width: Int) -> [DialogLine] {
         var phrases: [Phrase] = form.summary.map { ($0, .text) }
         if let mutation = form.previewed {
-            switch formPreview?.mutation == mutation ? formPreview?.lookup : nil {
+            let lookup = formPreview?.mutation == mutation ? formPreview?.lookup : nil
+            switch lookup {
             // Drop the first phrase, because it repeats the form's summary.
             case .known(let radius): phrases += radius.phrases(at: now).dropFirst()
             case .failed(let error): phrases.append((error.reason.capitalizedFirst + ".", .dim))

@@ -35,10 +35,10 @@ extension StatusMessage {
         case .success(.published(routed: false)):
             return StatusMessage(outcome: .failed, text: "\(what): unroutable, the message was dropped")
         case .success(.moved(let tally, let order)):
-            let deleted = mutation.removes != nil && tally.problem == nil
+            let isQueueDeleted = mutation.removes != nil && tally.problem == nil
             return StatusMessage(
-                outcome: deleted ? .accepted : tally.outcome,
-                text: "\(what): \(tally.words(order))\(deleted ? "; the queue was deleted" : "")")
+                outcome: isQueueDeleted ? .accepted : tally.outcome,
+                text: "\(what): \(tally.words(order))\(isQueueDeleted ? "; the queue was deleted" : "")")
         case .success(.converted(let conversion)):
             let success: Outcome = conversion.caveats.isEmpty ? .accepted : .warning
             return StatusMessage(

@@ -74,18 +74,23 @@ extension ConsoleState {
     /// Records the result of a check. `isDone` is nil if the check was inconclusive.
     mutating func verified(_ mutation: Mutation, isDone: Bool?) -> [Effect] {
         guard let place = unknownResults.firstIndex(where: { $0.mutation == mutation }) else { return [] }
-        var unknown = unknownResults[place]
+        var result = unknownResults[place]
         let hasMajority = monitor.nodes.value != nil && !monitor.nodes.isStale && missingMajority == nil
-        unknown.absentSince = isDone == false && hasMajority ? unknown.absentSince ?? now : nil
-        unknown.nextCheck = now + UnknownResult.checkInterval
-        unknownResults[place] = unknown
+        if isDone == false, hasMajority {
+            result.absentSince = result.absentSince ?? now
+        } else {
+            result.absentSince = nil
+        }
+        result.nextCheck = now + UnknownResult.checkInterval
+        unknownResults[place] = result
         if isDone == true {
-            let age = Figures.age(now - unknown.since)
-            status = StatusMessage(outcome: .accepted, text: "\(unknown.title): applied, confirmed after \(age)")
+            let age = Figures.age(now - result.since)
+            status = StatusMessage(outcome: .accepted, text: "\(result.title): applied, confirmed after \(age)")
             conclude(mutation)
-        } else if let start = unknown.absentSince, now - start >= UnknownResult.patience {
-            let reason = "still not visible after \(Figures.age(now - start)), although the cluster has a majority"
-            status = StatusMessage(outcome: .failed, text: "\(unknown.title): not applied: \(reason)")
+        } else if let absentSince = result.absentSince, now - absentSince >= UnknownResult.patience {
+            let reason =
+                "still not visible after \(Figures.age(now - absentSince)), although the cluster has a majority"
+            status = StatusMessage(outcome: .failed, text: "\(result.title): not applied: \(reason)")
         } else {
             return []
         }

@@ -17,25 +17,25 @@ enum Chrome {
     /// Shows the progress of a move, or else a running drill or tail, on the line above the status message, in every
     /// panel.
     private static func drawActivity(_ state: ConsoleState, row: Int, _ canvas: inout Canvas) {
-        guard let move = state.activityLine else { return }
-        let words = TextWidth.cutEnd(move, canvas.size.columns - 6)
+        guard let line = state.activityLine else { return }
+        let words = TextWidth.cutEnd(line, canvas.size.columns - 6)
         canvas.put(" \(words) ", .title, column: 2, row: row)
     }
 
     private static func drawTabs(_ state: ConsoleState, row: Int, _ canvas: inout Canvas) {
         let tabs = Tab.all(state, width: canvas.size.columns)
         for tab in tabs {
-            let key = canvas.put(tab.key, tab.isOpen ? .focus : .key, column: tab.column, row: row)
-            canvas.put(tab.title, tab.isOpen ? .focus : .dim, column: tab.column + key, row: row)
+            let keyWidth = canvas.put(tab.key, tab.isOpen ? .focus : .key, column: tab.column, row: row)
+            canvas.put(tab.title, tab.isOpen ? .focus : .dim, column: tab.column + keyWidth, row: row)
         }
-        let start = tabs.last?.columns.upperBound ?? 0
+        let tabsEnd = tabs.last?.columns.upperBound ?? 0
         let hint = " \(state.keyName(of: .help)) help"
         // If the context has a colour, fill the rest of the row with a line in that colour.
         if let role = state.settings.context?.color?.role {
             canvas.put(
-                String(repeating: "━", count: max(0, canvas.size.columns - start)), role, column: start, row: row)
+                String(repeating: "━", count: max(0, canvas.size.columns - tabsEnd)), role, column: tabsEnd, row: row)
         }
-        if !state.isSnapshot, start + TextWidth.of(hint) < canvas.size.columns {
+        if !state.isSnapshot, tabsEnd + TextWidth.of(hint) < canvas.size.columns {
             canvas.put(hint + " ", .dim, endingAt: canvas.size.columns, row: row)
         }
     }
@@ -44,18 +44,20 @@ enum Chrome {
 extension ConsoleState {
     /// The texts above the footer, the lowest first: the tour, the status message, and changes without an answer.
     func footnotes(on size: Size) -> [Footnote] {
-        let unknown = unknownResultLine.map { Footnote($0, .warning, sign: ("?", .warning), hint: unknownResultHint) }
+        let unknownResultNote = unknownResultLine.map {
+            Footnote($0, .warning, sign: ("?", .warning), hint: unknownResultHint)
+        }
         // On the shortest screens a move has no line of its own, so it replaces the status message.
         if ChromeLayout(size).activity == nil, !isSnapshot,
-            let words = activities.first(where: { $0.lineElsewhere != nil })?.line
+            let progress = activities.first(where: { $0.lineElsewhere != nil })?.line
         {
-            return [Footnote(TextWidth.cutEnd(words, size.columns - 2), .title), unknown].compactMap { $0 }
+            return [Footnote(TextWidth.cutEnd(progress, size.columns - 2), .title), unknownResultNote].compactMap { $0 }
         }
-        let step = isSnapshot ? nil : tour.map { Footnote($0.line(self), .title, hint: ":tour off") }
+        let tourNote = isSnapshot ? nil : tour.map { Footnote($0.line(self), .title, hint: ":tour off") }
         var status = shownStatus
         if let warning = status, warning.outcome == .warning {
             status?.text = nodeNames.fit(warning.text, size.columns)
         }
-        return [step, status?.footnote, unknown].compactMap { $0 }
+        return [tourNote, status?.footnote, unknownResultNote].compactMap { $0 }
     }
 }

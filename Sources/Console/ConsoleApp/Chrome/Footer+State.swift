@@ -8,15 +8,18 @@ extension Footer {
         if let hints = state.dialog?.hints ?? state.opening.map({ _ in [("esc", "cancel")] }) {
             // The hint that confirms a change is placed far from the hints that start one, so that a double click
             // cannot hit both.
-            let yes = state.dialog?.preparesChange == true ? hints.filter { $0.key == "y" } : []
-            self.init(left: hints.filter { $0.key != yes.first?.key }, right: yes, width: width)
+            let confirmHints = state.dialog?.preparesChange == true ? hints.filter { $0.key == "y" } : []
+            self.init(left: hints.filter { $0.key != confirmHints.first?.key }, right: confirmHints, width: width)
             return
         }
         func hint(_ action: Action) -> KeyHint { (state.keyName(of: action), action.label) }
         let actions = state.keyScope.actions.filter { !state.settings.keys.keys(of: $0).isEmpty }
-        let left = actions.filter { ($0.footerRank ?? 0) > 0 && $0 != .show(state.panel) }
-            .sorted { ($0.footerRank ?? 0) < ($1.footerRank ?? 0) }.lazy.filter { state.refusal(of: $0) == nil }
-        let back: [Action] = state.keyScope.isDetail || state.panel == .messages ? [.back] : []
-        self.init(left: left.map(hint), right: (back + actions.filter { $0.footerRank == 0 }).map(hint), width: width)
+        // Actions of rank 0 are always shown, at the right. The others fill the remaining room from the left.
+        let rankedActions = actions.filter { ($0.footerRank ?? 0) > 0 && $0 != .show(state.panel) }
+            .sorted { ($0.footerRank ?? 0) < ($1.footerRank ?? 0) }
+        let leftActions = rankedActions.lazy.filter { state.refusal(of: $0) == nil }
+        let showsBack = state.keyScope.isDetail || state.panel == .messages
+        let rightActions: [Action] = (showsBack ? [.back] : []) + actions.filter { $0.footerRank == 0 }
+        self.init(left: leftActions.map(hint), right: rightActions.map(hint), width: width)
     }
 }

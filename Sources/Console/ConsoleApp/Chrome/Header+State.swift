@@ -38,8 +38,8 @@ extension Header {
     /// Creates the longest header that fits. It shows the broker on the left, and its problems and the state of the
     /// data on the right.
     init(_ state: ConsoleState) {
-        let forms = Brevity.steps.lazy.map { Header(state, $0) }
-        self = forms.first { $0.width <= state.size.columns } ?? Header(state, .shortest)
+        let variants = Brevity.steps.lazy.map { Header(state, $0) }
+        self = variants.first { $0.width <= state.size.columns } ?? Header(state, .shortest)
     }
 
     private init(_ state: ConsoleState, _ brevity: Brevity) {
@@ -47,8 +47,8 @@ extension Header {
         var problems = Self.problems(state, brevity)
         // The status is never truncated. If there is too little room, the first problem is truncated instead.
         let excess = Header(left: [], right: problems + [status]).width - state.size.columns
-        if excess > 0, let first = problems.first?.text {
-            problems[0].text = TextWidth.cutEnd(first, max(1, TextWidth.of(first) - excess))
+        if excess > 0, let firstText = problems.first?.text {
+            problems[0].text = TextWidth.cutEnd(firstText, max(1, TextWidth.of(firstText) - excess))
         }
         self.init(left: Self.left(state, brevity), right: problems + [status])
     }
@@ -60,8 +60,9 @@ extension Header {
         let address =
             brevity.contains(.details) ? String(monitor.endpoint.split(separator: "://").last ?? "") : monitor.endpoint
         // The address of the embedded broker is not worth the room, so the product name is shown instead.
-        let ownName = state.isEmbedded && context == nil && brevity.contains(.details) ? broker?.productTitle : nil
-        var pieces = [Piece(text: context?.name ?? ownName ?? address, role: .title)]
+        let showsProductAsName = state.isEmbedded && context == nil && brevity.contains(.details)
+        let embeddedName = showsProductAsName ? broker?.productTitle : nil
+        var pieces = [Piece(text: context?.name ?? embeddedName ?? address, role: .title)]
         if let context, let color = context.color {
             pieces = [Piece(text: " \(context.name) ", role: color.role, isBadge: true)]
         }
@@ -70,28 +71,28 @@ extension Header {
             pieces.append(Piece(text: "read-only", role: .badge))
         } else if state.writeGuard.lock.isClosed(at: state.now) {
             pieces.append(Piece(text: "locked", role: .badge))
-        } else if let rest = state.writeGuard.lock.openFor(at: state.now) {
-            pieces.append(Piece(text: "unlocked \(Figures.age(rest))", role: .warning))
+        } else if let timeLeft = state.writeGuard.lock.openFor(at: state.now) {
+            pieces.append(Piece(text: "unlocked \(Figures.age(timeLeft))", role: .warning))
         }
         if monitor.releases.count > 1 {
             let text =
                 brevity.contains(.product) ? "mixed releases" : "RabbitMQ " + monitor.releases.joined(separator: " + ")
             pieces.append(Piece(text: text, role: .warning))
-        } else if let broker, ownName == nil, !brevity.contains(.product) {
+        } else if let broker, embeddedName == nil, !brevity.contains(.product) {
             pieces.append(Piece(text: broker.productTitle, role: .dim))
         }
         if let user = broker?.user, !brevity.contains(.user) { pieces.append(Piece(text: user.name, role: .dim)) }
         pieces.append(Piece(text: "vhost:\(state.pageRequest.vhost ?? "all")", role: .text))
         let nodes = monitor.cluster.nodes
         if !nodes.isEmpty, monitor.cluster.hasAllNodes {
-            let up = monitor.cluster.servingCount
+            let servingCount = monitor.cluster.servingCount
             let areAllServing = nodes.allSatisfy(\.isServing) && !monitor.cluster.isOutOfContact
             let role: ThemeRole =
                 if nodes.contains(where: \.isAway) { .critical } else if areAllServing { .text } else { .warning }
-            pieces.append(Piece(text: "nodes \(up)/\(nodes.count)", role: role))
+            pieces.append(Piece(text: "nodes \(servingCount)/\(nodes.count)", role: role))
         }
-        if !brevity.contains(.addresses), let more = context == nil ? state.ownAMQPAddress : monitor.endpoint {
-            pieces.append(Piece(text: more, role: .dim))
+        if !brevity.contains(.addresses), let extraAddress = context == nil ? state.ownAMQPAddress : monitor.endpoint {
+            pieces.append(Piece(text: extraAddress, role: .dim))
         }
         return pieces
     }
@@ -102,28 +103,30 @@ extension Header {
         let monitor = state.monitor
         let verdict = state.verdict
         let isShort = brevity.contains(.words)
-        let ofNodes = verdict.alarms.flatMap(\.problems).filter { $0.subject.type == .node }
+        let nodeProblems = verdict.alarms.flatMap(\.problems).filter { $0.subject.type == .node }
         let isAnswering = monitor.status == .live || monitor.status == .stale
-        let knowsNodeProblems = monitor.cluster.isAsked && !ofNodes.isEmpty
+        let knowsNodeProblems = monitor.cluster.isAsked && !nodeProblems.isEmpty
         guard isAnswering || knowsNodeProblems else { return [] }
         var pieces: [Piece] = []
-        if let first = ofNodes.first, let severity = ofNodes.map(\.severity).max() {
+        if let first = nodeProblems.first, let severity = nodeProblems.map(\.severity).max() {
             let name = TextWidth.cutMiddle(state.nodeNames.fit(state.brief(first), 26), 26)
-            let several =
-                ofNodes.allSatisfy { $0.kind == .alarm } ? "\(ofNodes.count) alarms" : "\(ofNodes.count) node problems"
-            let summary = ofNodes.count == 1 ? name : monitor.cluster.absentNodes ?? several
+            let countText =
+                nodeProblems.allSatisfy { $0.kind == .alarm }
+                ? "\(nodeProblems.count) alarms" : "\(nodeProblems.count) node problems"
+            let summary = nodeProblems.count == 1 ? name : monitor.cluster.absentNodes ?? countText
             pieces.append(Piece(text: "\(severity.sign) \(summary)", role: severity.role))
         }
         pieces += verdict.counts { !$0.problem.kind.isOfCluster }.map {
             Piece(text: "\($0.severity.sign) \(isShort ? $0.count.grouped : $0.text)", role: $0.severity.role)
         }
-        let muted = verdict.muted.isEmpty ? [] : [Piece(text: "\(verdict.muted.count.grouped) muted", role: .dim)]
-        if verdict.notChecked.contains(where: { $0.isEssential && !$0.isInProgress }) {
+        let mutedPieces = verdict.muted.isEmpty ? [] : [Piece(text: "\(verdict.muted.count.grouped) muted", role: .dim)]
+        let lacksEssentialData = verdict.notChecked.contains { $0.isEssential && !$0.isInProgress }
+        if lacksEssentialData {
             let hasNodes = !monitor.nodes.isStale && monitor.nodes.value?.allSatisfy(\.hasFigures) == true
             return pieces + [Piece(text: hasNodes ? "queues –" : "alarms –", role: .dim)]
         }
-        guard pieces.isEmpty else { return pieces + (isShort ? [] : muted) }
-        guard muted.isEmpty else { return muted }
+        guard pieces.isEmpty else { return pieces + (isShort ? [] : mutedPieces) }
+        guard mutedPieces.isEmpty else { return mutedPieces }
         if verdict.notChecked.isEmpty, monitor.status == .live {
             return [Piece(text: isShort ? "✓ ok" : "✓ no problems", role: .good)]
         }
@@ -135,29 +138,29 @@ extension Header {
     /// Whether the data is live, and its age if it is not.
     private static func status(_ state: ConsoleState, _ brevity: Brevity) -> Piece {
         let (age, isStale) = state.dataAge
-        let old = age.map { " " + Figures.age($0) } ?? ""
+        let ageText = age.map { " " + Figures.age($0) } ?? ""
         if let playback = state.playback {
             let time = state.clock.time(state.monitor.wallClock + playback.position / .seconds(1))
             return Piece(
                 text: time + (playback.isPlaying ? " ×\(playback.speed)" : " paused"), role: .badge, isBadge: true)
         }
         switch state.monitor.status {
-        case .unreachable: return Piece(text: "✖ unreachable" + old, role: .critical)
+        case .unreachable: return Piece(text: "✖ unreachable" + ageText, role: .critical)
         case .refused: return Piece(text: "✖ refused", role: .critical)
-        case .connecting: return Piece(text: "○ connecting" + old, role: .dim)
+        case .connecting: return Piece(text: "○ connecting" + ageText, role: .dim)
         case .live, .stale:
             if let time = state.past.shownTime {
                 return Piece(text: "paused -\(Figures.age(max(.zero, state.now - time)))", role: .badge, isBadge: true)
             }
             if state.monitor.isPaused || state.freshness.isFrozen {
-                return Piece(text: "paused" + (state.monitor.isPaused ? old : ""), role: .badge, isBadge: true)
+                return Piece(text: "paused" + (state.monitor.isPaused ? ageText : ""), role: .badge, isBadge: true)
             }
             // Individual nodes keep answering while the lists hang, so the Failover panel stays live.
             let isLive =
                 state.monitor.cluster.hasHangingLists ? state.panel == .failover : state.monitor.status == .live
-            guard isLive, !isStale else { return Piece(text: "▲ stale" + old, role: .warning) }
+            guard isLive, !isStale else { return Piece(text: "▲ stale" + ageText, role: .warning) }
             // With a long refresh interval, data can be old without being stale.
-            if let age, age >= oldAge { return Piece(text: "● live,\(old) old", role: .text) }
+            if let age, age >= oldAge { return Piece(text: "● live,\(ageText) old", role: .text) }
             let interval = brevity.contains(.details) ? "" : " " + Figures.interval(state.freshness.interval)
             return Piece(text: "● live" + interval, role: .good)
         }

@@ -25,18 +25,24 @@ struct Tab {
     ///
     /// Titles are never shortened. The least needed tabs are left out, but never the open one or the last one.
     static func all(_ state: ConsoleState, width: Int) -> [Tab] {
-        let open = state.panel
-        let hidden = state.hiddenPanels
-        var tabs = PanelID.allCases.filter { $0.key != nil && !hidden.contains($0) }.map {
-            Tab(.show($0), $0.type.title.tab, isOpen: $0 == open, state)
+        let openPanel = state.panel
+        let hiddenPanels = state.hiddenPanels
+        var tabs = PanelID.allCases.filter { $0.key != nil && !hiddenPanels.contains($0) }.map {
+            Tab(.show($0), $0.type.title.tab, isOpen: $0 == openPanel, state)
         }
-        tabs.append(Tab(.panels, open.key == nil ? open.type.title.tab : "More", isOpen: open.key == nil, state))
+        tabs.append(
+            Tab(.panels, openPanel.key == nil ? openPanel.type.title.tab : "More", isOpen: openPanel.key == nil, state))
         let leastNeeded: [PanelID] = [.consumers, .policies, .channels, .connections]
-        for panel in leastNeeded + PanelID.allCases.reversed()
-        where panel != open && tabs.reduce(0, { $0 + 1 + $1.columns.count }) > width {
+        // Each tab is preceded by one blank column.
+        func totalWidth() -> Int { tabs.reduce(0) { $0 + 1 + $1.columns.count } }
+        for panel in leastNeeded + PanelID.allCases.reversed() where panel != openPanel && totalWidth() > width {
             tabs.removeAll { $0.action.name == panel.name }
         }
-        for place in tabs.indices { tabs[place].column = (place == 0 ? 0 : tabs[place - 1].columns.upperBound) + 1 }
+        var previousEnd = 0
+        for index in tabs.indices {
+            tabs[index].column = previousEnd + 1
+            previousEnd = tabs[index].columns.upperBound
+        }
         return tabs
     }
 }

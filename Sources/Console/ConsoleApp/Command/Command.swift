@@ -39,10 +39,10 @@ extension Command {
     /// The command in a line, with or without its colon; `nil` for an empty line. The beginning of a name is enough if
     /// no other command begins with it. An argument goes to the end of the line, spaces included.
     static func parse(_ line: String) throws(CommandError) -> Command? {
-        let start = line.drop { $0.isWhitespace || $0 == ":" }
-        let name = start.prefix { !$0.isWhitespace }
+        let text = line.drop { $0.isWhitespace || $0 == ":" }
+        let name = text.prefix { !$0.isWhitespace }
         if name.isEmpty { return nil }
-        let rest = start.dropFirst(name.count).drop(while: \.isWhitespace)
+        let rest = text.dropFirst(name.count).drop(while: \.isWhitespace)
         let argument = String(rest.reversed().drop(while: \.isWhitespace).reversed())
         if name == "q!", argument.isEmpty { return .quitNow }
         let entry = try CommandTable.entry(named: String(name))
@@ -52,10 +52,10 @@ extension Command {
             if entry.argument == .context { return .action(.show(.contexts)) }
             throw CommandError(":\(entry.name) requires \(entry.argument?.words ?? "an argument").")
         }
-        guard let expected = entry.argument else { throw CommandError(":\(entry.name) takes no argument.") }
-        if case .object = expected, let action { return .on(action, name: argument) }
+        guard let argumentKind = entry.argument else { throw CommandError(":\(entry.name) takes no argument.") }
+        if case .object = argumentKind, let action { return .on(action, name: argument) }
         if let command = Command(entry.name, argument) { return command }
-        throw CommandError(":\(entry.name) takes \(expected.words), not \(argument).")
+        throw CommandError(":\(entry.name) takes \(argumentKind.words), not \(argument).")
     }
 
     /// The command with a name and an argument; `nil` if the command does not take that argument.
@@ -76,8 +76,8 @@ extension Command {
             self = .tour(argument == "on")
         case "refresh":
             let digits = argument.hasSuffix("s") ? argument.dropLast() : argument[...]
-            let isPlain = digits.utf8.allSatisfy { (0x30...0x39).contains($0) || $0 == 0x2E }
-            guard isPlain, let seconds = Double(digits), (0.5...60).contains(seconds) else { return nil }
+            let isPlainDecimal = digits.utf8.allSatisfy { "0123456789.".utf8.contains($0) }
+            guard isPlainDecimal, let seconds = Double(digits), (0.5...60).contains(seconds) else { return nil }
             self = .interval(.milliseconds(Int((seconds * 1000).rounded())))
         default: return nil
         }

@@ -21,9 +21,9 @@ struct CommandCandidates: CommandCompleting {
             return CommandTable.entries.map(\.name).filter { $0.hasPrefix(line) && !hidden.contains($0) }
         }
         guard let entry = try? CommandTable.entry(named: String(name)) else { return [] }
-        let typed = line[name.endIndex...].drop(while: \.isWhitespace)
-        if entry.argument == .fault { return faults(typed).map { "\(name) \($0)" } }
-        return options(of: entry.argument).filter { $0.hasPrefix(typed) }.map { "\(name) \($0)" }
+        let typedArgument = line[name.endIndex...].drop(while: \.isWhitespace)
+        if entry.argument == .fault { return faults(typedArgument).map { "\(name) \($0)" } }
+        return options(of: entry.argument).filter { $0.hasPrefix(typedArgument) }.map { "\(name) \($0)" }
     }
 
     private func options(of argument: CommandTable.Argument?) -> [String] {
@@ -42,10 +42,12 @@ struct CommandCandidates: CommandCompleting {
     private func faults(_ typed: Substring) -> [String] {
         let words = typed.split(separator: " ", omittingEmptySubsequences: false).map(String.init)
         guard let verb = words.first, words.count > 1 else { return Fault.verbs.filter { $0.hasPrefix(typed) } }
-        let done = words.dropLast()
+        let finishedWords = words.dropLast()
+        let chosenNodes = finishedWords.dropFirst()
+        let partialName = words[words.count - 1]
         let nodeCount = Fault.linkVerbs[verb] != nil ? 2 : 1
-        guard words.count - 1 <= nodeCount else { return [] }
-        return nodes.filter { $0.hasPrefix(words[words.count - 1]) && !done.dropFirst().contains($0) }
-            .map { (done + [$0]).joined(separator: " ") }
+        guard chosenNodes.count < nodeCount else { return [] }
+        return nodes.filter { $0.hasPrefix(partialName) && !chosenNodes.contains($0) }
+            .map { (finishedWords + [$0]).joined(separator: " ") }
     }
 }

@@ -21,11 +21,11 @@ extension CommandPrompt: ConsoleDialog {
         canvas.putPrompt(":", field, row: layout.footer)
         canvas.fill(Rect(column: 0, row: layout.status, columns: canvas.size.columns, rows: 1), .text)
         let options = cycle?.options ?? state.commandCandidates.completions(of: field.text)
-        let current = cycle?.place
+        let offersOtherText = options.count > 1 || options.contains { $0 != field.text }
         if cycle == nil, let reason = reason(against: field.text, state) {
             canvas.put(TextWidth.cutEnd(reason, canvas.size.columns - 2), .dim, column: 1, row: layout.status)
-        } else if options.count > 1 || options.first.map({ $0 != field.text }) == true {
-            drawOptions(options, current: current, row: layout.status, &canvas)
+        } else if offersOtherText {
+            drawOptions(options, current: cycle?.place, row: layout.status, &canvas)
         } else if let meaning = meaning(of: field.text) {
             Footnote(meaning, .dim).draw(row: layout.status, &canvas)
         }
@@ -48,21 +48,24 @@ extension CommandPrompt: ConsoleDialog {
 
     /// Draws as many options as fit, so that the current one is visible.
     private func drawOptions(_ options: [String], current: Int?, row: Int, _ canvas: inout Canvas) {
+        let maxOptionWidth = 24
+        let gap = 2
         // The options without the command's name, which is the same in all of them.
         let words = options.map { option in
             let name = option.prefix { !$0.isWhitespace }
-            return TextWidth.cutMiddle(option.dropFirst(name.count < option.count ? name.count + 1 : 0), 24)
+            let hasArgument = name.count < option.count
+            return TextWidth.cutMiddle(option.dropFirst(hasArgument ? name.count + 1 : 0), maxOptionWidth)
         }
         let availableWidth = canvas.size.columns - 2
-        var first = 0
-        func width(_ range: ClosedRange<Int>) -> Int { words[range].reduce(-2) { $0 + TextWidth.of($1) + 2 } }
+        var firstVisible = 0
+        func width(_ range: ClosedRange<Int>) -> Int { words[range].reduce(-gap) { $0 + TextWidth.of($1) + gap } }
         if let current {
-            while first < current, width(first...current) > availableWidth { first += 1 }
+            while firstVisible < current, width(firstVisible...current) > availableWidth { firstVisible += 1 }
         }
         var pen = 1
-        for (place, word) in words.enumerated().dropFirst(first) {
+        for (place, word) in words.enumerated().dropFirst(firstVisible) {
             guard pen + TextWidth.of(word) <= canvas.size.columns - 1 else { break }
-            pen += canvas.put(word, place == current ? .key : .dim, column: pen, row: row) + 2
+            pen += canvas.put(word, place == current ? .key : .dim, column: pen, row: row) + gap
         }
     }
 }

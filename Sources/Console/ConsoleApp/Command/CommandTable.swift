@@ -70,14 +70,15 @@ enum CommandTable {
     /// - Throws: ``CommandError`` if no command matches, or if the prefix is ambiguous.
     static func entry(named typed: String) throws(CommandError) -> Entry {
         let name = aliases[typed] ?? typed
-        let found = entries.filter { $0.name.hasPrefix(name) }
-        if let first = found.first, found.allSatisfy({ $0.name.hasPrefix(first.name) }) { return first }
-        guard !found.isEmpty else {
+        let matches = entries.filter { $0.name.hasPrefix(name) }
+        if let shortest = matches.first, matches.allSatisfy({ $0.name.hasPrefix(shortest.name) }) { return shortest }
+        guard !matches.isEmpty else {
             let hint = Spelling.didYouMean(typed, among: entries.map(\.name), prefix: ":") ?? "Tab lists them all."
             throw CommandError("Unknown command :\(typed). \(hint)")
         }
-        let names = found.prefix(3).map { ":" + $0.name }.joined(separator: ", ")
-        let more = found.count > 3 ? " and \(found.count - 3) more" : ""
+        let maxListed = 3
+        let names = matches.prefix(maxListed).map { ":" + $0.name }.joined(separator: ", ")
+        let more = matches.count > maxListed ? " and \(matches.count - maxListed) more" : ""
         throw CommandError(":\(typed) matches \(names)\(more). Keep typing; Tab lists them.")
     }
 }

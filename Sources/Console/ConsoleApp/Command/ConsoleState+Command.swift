@@ -36,9 +36,10 @@ extension ConsoleState {
         case .action(let action): return run(action)
         case .on(let action, let name): return run(action, on: name)
         case .vhost(let name):
-            if let known = monitor.vhosts.value, !known.contains(where: { $0.name.exact == name.exact }) {
+            if let knownVhosts = monitor.vhosts.value, !knownVhosts.contains(where: { $0.name.exact == name.exact }) {
                 let hint =
-                    Spelling.didYouMean(name, among: known.map(\.name)) ?? "\(keyName(of: .pickVhost)) lists them all."
+                    Spelling.didYouMean(name, among: knownVhosts.map(\.name))
+                    ?? "\(keyName(of: .pickVhost)) lists them all."
                 status = StatusMessage(
                     outcome: .failed, text: "Unknown vhost '\(name)', or hidden from this user. \(hint)")
                 // The vhost may be new: refresh, so that the next attempt finds it.
@@ -47,12 +48,12 @@ extension ConsoleState {
             return (panel == .overview ? show(.queues) : []) + pick(vhost: name)
         case .context(let name): return switchContext(to: name)
         case .theme(let name):
-            guard let found = settings.themes.themes.first(where: { $0.name == name }) else {
+            guard let namedTheme = settings.themes.themes.first(where: { $0.name == name }) else {
                 let names = settings.themes.themes.map(\.name)
                 let hint = Spelling.didYouMean(name, among: names) ?? "Choose from \(names.joined(separator: ", "))."
                 return refuse("Unknown theme \(name). \(hint)")
             }
-            choose(found)
+            choose(namedTheme)
         case .interval(let interval):
             status = .note("refresh every \(Figures.age(interval)); remote lists at most every 5 s")
             return [.monitor(.setInterval(interval))]
@@ -63,7 +64,7 @@ extension ConsoleState {
             status = .note("fault: \(reason)")
         case .tour(let isShown):
             if isShown, !settings.hasTour { status = .note("the tour is part of 'warren demo'") }
-            tour = isShown && settings.hasTour ? tour ?? Tour() : nil
+            if isShown, settings.hasTour { tour = tour ?? Tour() } else { tour = nil }
         }
         return []
     }
@@ -71,9 +72,11 @@ extension ConsoleState {
     private mutating func run(_ action: Action) -> [Effect] {
         if keyScope.offers(action) { return perform(action) }
         // In another panel, ":delete" means the delete action of that panel, such as `delete-exchange`.
-        if let here = keyScope.actions.first(where: { $0.name.hasPrefix(action.name + "-") }) { return perform(here) }
-        let name = action.namedIn.isEmpty ? "" : ", or when followed by a name"
-        return refuse(":\(action.name) works in \(action.places.map(\.title).joined(separator: ", "))\(name).")
+        if let panelAction = keyScope.actions.first(where: { $0.name.hasPrefix(action.name + "-") }) {
+            return perform(panelAction)
+        }
+        let alternative = action.namedIn.isEmpty ? "" : ", or when followed by a name"
+        return refuse(":\(action.name) works in \(action.places.map(\.title).joined(separator: ", "))\(alternative).")
     }
 
     private mutating func unlock(_ name: String) {

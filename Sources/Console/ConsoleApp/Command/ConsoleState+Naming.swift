@@ -12,12 +12,13 @@ extension ConsoleState {
 
     /// Opens the object that a command names, and performs the action on it.
     mutating func run(_ action: Action, on name: String) -> [Effect] {
-        let listed = action.namedIn.map { panel in
+        let matchesByPanel = action.namedIn.map { panel in
             panel.listing?.arranger.objects(named: name, monitor)
                 ?? objects(in: panel).filter { $0.id.name.exact == name.exact }
         }
-        let found = listed.first { !$0.isEmpty } ?? action.namedIn.compactMap { unlisted(name, in: $0) }
-        guard let target = found.first else {
+        let loadedMatches = matchesByPanel.first { !$0.isEmpty }
+        let matches = loadedMatches ?? action.namedIn.compactMap { unlisted(name, in: $0) }
+        guard let target = matches.first else {
             let nouns = action.namedIn.compactMap(\.noun).joined(separator: " or ")
             let hint = Spelling.didYouMean(name, among: action.namedIn.flatMap(objects).map(\.id.name))
             // The object may be new: refresh, so that the next attempt finds it.
@@ -25,9 +26,9 @@ extension ConsoleState {
         }
         // Refuse a name that exists in several vhosts. Two matches with the same ID are not ambiguous: they are a
         // policy and an operator policy, and the command applies to the policy, which comes first.
-        if listed.contains(found), found.contains(where: { $0.id != target.id }) {
-            let vhosts = found.filter { !$0.id.vhost.isEmpty }.map { ":vhost \($0.id.vhost)" }.joined(separator: ", ")
-            return refuse("\(found.count) vhosts contain \(name). Select one first: \(vhosts).")
+        if matchesByPanel.contains(matches), matches.contains(where: { $0.id != target.id }) {
+            let vhosts = matches.filter { !$0.id.vhost.isEmpty }.map { ":vhost \($0.id.vhost)" }.joined(separator: ", ")
+            return refuse("\(matches.count) vhosts contain \(name). Select one first: \(vhosts).")
         }
         let effects = open(target)
         if case .object = action.naming { return effects }
@@ -46,14 +47,15 @@ extension ConsoleState {
 
     /// Returns the fault with full node names. The user may abbreviate a node's name to any unambiguous prefix.
     func completed(_ fault: Fault) -> Fault {
-        func whole(_ name: String) -> String {
+        func fullName(_ name: String) -> String {
             let names = monitor.cluster.nodes.map(\.name)
-            let found = names.filter { $0.hasPrefix(name) }
-            return names.contains(name) || found.count != 1 ? name : found[0]
+            if names.contains(name) { return name }
+            let matches = names.filter { $0.hasPrefix(name) }
+            return matches.count == 1 ? matches[0] : name
         }
         return switch fault {
-        case .node(let name, let fault): .node(whole(name), fault)
-        case .link(let one, let other, let fault): .link(whole(one), whole(other), fault)
+        case .node(let name, let fault): .node(fullName(name), fault)
+        case .link(let one, let other, let fault): .link(fullName(one), fullName(other), fault)
         }
     }
 

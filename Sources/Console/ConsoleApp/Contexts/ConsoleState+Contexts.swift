@@ -86,12 +86,14 @@ extension ConsoleState {
     /// to neither.
     mutating func press(_ key: Key, while opening: ContextOpening) -> [Effect] {
         let action = action(for: key)
-        guard key == .escape || action == .quit || action == .suspend else {
+        let cancelsOpening = key == .escape || action == .quit || action == .suspend
+        guard cancelsOpening else {
             status = openingStatus(opening.name)
             return action == .redraw ? [.redraw] : []
         }
         self.opening = nil
         status = .note("Still on \(contextName)")
+        // Escape and ctrl-c only cancel the wait. Any other key also quits or suspends the console.
         guard key != .escape, key != .control("c"), let action else { return [] }
         return perform(action)
     }
@@ -122,8 +124,8 @@ extension ConsoleState {
         sentForm?.isAwaited = false
         others = OtherBrokers()
         bell = nil
-        return activities.filter(\.stopsOnSwitch).flatMap { apply($0.stop) }
-            + (panel == .contexts ? show(panelBeforeContexts) : [])
+        let stopEffects = activities.filter(\.stopsOnSwitch).flatMap { apply($0.stop) }
+        return stopEffects + (panel == .contexts ? show(panelBeforeContexts) : [])
     }
 
     /// Puts this state on the screen in place of another. It inherits only what belongs to the user and the terminal.
@@ -142,13 +144,13 @@ extension ConsoleState {
 
     /// Shows the end of a change, or an error, that has happened on another broker.
     mutating func tell(_ event: ConsoleEvent, on context: String) {
-        var told: StatusMessage
+        var message: StatusMessage
         switch event {
-        case .performed(let mutation, let result): told = .finished(mutation, result)
-        case .trouble(let text): told = StatusMessage(outcome: .failed, text: text)
+        case .performed(let mutation, let result): message = .finished(mutation, result)
+        case .trouble(let text): message = StatusMessage(outcome: .failed, text: text)
         default: return
         }
-        told.text = "On \(context): \(told.text)"
-        status = told
+        message.text = "On \(context): \(message.text)"
+        status = message
     }
 }

@@ -21,6 +21,7 @@ extension Form {
             return { _ in [.switchContext(label.name, login)] }
         }.refused(refusal, at: state.now)
         form.changesBroker = false
+        // If the user name is already known, start in the password field.
         if user != nil { _ = form.press(.tab, state.monitor, at: state.now) }
         return form
     }

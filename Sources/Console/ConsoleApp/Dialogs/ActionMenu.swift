@@ -17,40 +17,42 @@ struct ActionMenu: ConsoleDialog {
     /// The actions on the selected object, changes first; nil if nothing is selected.
     static func onSelection(_ state: ConsoleState) -> ActionMenu? {
         guard let target = state.targetObject else { return nil }
-        let own = state.keyScope.actions.filter { action in
+        let selectionActions = state.keyScope.actions.filter { action in
             // A fault applies to the selected node. Following and marking a range apply to the list, not to the
             // selection.
             if action == .faultMenu || action == .restartNode { return target.panel == .nodes }
             return action.needsSelection && action != .follow && action != .markRange
         }
-        let actions = own.filter { $0.group == .change } + own.filter { $0.group != .change }
+        let actions = selectionActions.filter { $0.group == .change } + selectionActions.filter { $0.group != .change }
         let name = target.id.name
         return ActionMenu(title: name.isEmpty ? "Actions" : "Actions on \(name)", actions: actions)
     }
 
     /// The panels that this broker has, those without a tab first.
     static func panels(_ state: ConsoleState) -> ActionMenu {
-        let hidden = state.hiddenPanels
-        let shown = PanelID.allCases.filter { !hidden.contains($0) }
-        let panels = shown.filter { $0.key == nil } + shown.filter { $0.key != nil }
+        let hiddenPanels = state.hiddenPanels
+        let availablePanels = PanelID.allCases.filter { !hiddenPanels.contains($0) }
+        let panels = availablePanels.filter { $0.key == nil } + availablePanels.filter { $0.key != nil }
         let cursor = state.panel.key == nil ? panels.firstIndex(of: state.panel) : nil
         return ActionMenu(title: "Panels", actions: panels.map(Action.show), cursor: cursor ?? 0)
     }
 
     func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
         // Also accept the key that opens the command prompt, because actions without a key are listed as `:command`.
-        let chosen = key == .enter ? actions[cursor] : state.settings.keys.action(for: key, among: actions + [.command])
-        if let chosen { return state.closeDialog { $0.perform(chosen) } }
-        let place: Int? =
+        let chosenAction =
+            key == .enter ? actions[cursor] : state.settings.keys.action(for: key, among: actions + [.command])
+        if let chosenAction { return state.closeDialog { $0.perform(chosenAction) } }
+        let newCursor: Int? =
             switch key {
             case .pageUp: max(0, cursor - Self.linesPerPage)
             case .pageDown: min(cursor + Self.linesPerPage, actions.count - 1)
             case .home, "g": 0
             case .end, "G": actions.count - 1
+            // Pressing the key that opens the actions menu again moves to the next line.
             default: (key == "a" ? .down : key).move(cursor, inMenuOf: actions.count)
             }
-        if let place {
-            state.dialog = ActionMenu(title: title, actions: actions, cursor: place)
+        if let newCursor {
+            state.dialog = ActionMenu(title: title, actions: actions, cursor: newCursor)
         } else if key.closesMenu {
             state.closeDialog()
         }

@@ -13,10 +13,11 @@ struct ColumnMenu: ConsoleDialog {
     let hints: [KeyHint] = [("space", "show or hide"), ("←→", "move"), ("r", "reset"), ("enter", "done")]
 
     init(_ state: ConsoleState) {
-        let all = (state.panel.listing?.columns ?? []).enumerated().filter { !$1.leads }.map(\.offset)
-        let chosen = state.chosenColumns(of: state.panel) ?? all
-        order = chosen + all.filter { !chosen.contains($0) }
-        shown = Set(chosen)
+        let columns = state.panel.listing?.columns ?? []
+        let movableColumns = columns.indices.filter { !columns[$0].leads }
+        let chosenColumns = state.chosenColumns(of: state.panel) ?? movableColumns
+        order = chosenColumns + movableColumns.filter { !chosenColumns.contains($0) }
+        shown = Set(chosenColumns)
     }
 
     func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
@@ -37,9 +38,8 @@ struct ColumnMenu: ConsoleDialog {
         default: next.cursor = key.move(cursor, inMenuOf: order.count) ?? cursor
         }
         if next.order != order || next.shown != shown {
-            state.preferences.columns[state.panel.name] = next.order.filter(next.shown.contains).map {
-                columns[$0].id
-            }
+            let chosenColumns = next.order.filter(next.shown.contains)
+            state.preferences.columns[state.panel.name] = chosenColumns.map { columns[$0].id }
             state.list.firstColumn = 0
         }
         state.dialog = next
@@ -54,13 +54,13 @@ struct ColumnMenu: ConsoleDialog {
 
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
         guard let columns = state.panel.listing?.columns else { return }
-        let visible = Set(state.tableLayout.places.map(\.index))
+        let columnsOnScreen = Set(state.tableLayout.places.map(\.index))
         let lines = order.enumerated().map { place, index -> DialogLine in
             let title = columns[index].wholeTitle
             let isShown = shown.contains(index)
-            let text = isShown && !visible.contains(index) ? TextWidth.padRight(title, 16) + " no room" : title
-            return .choice(
-                DialogLine.check(isShown), text, isFocused: place == cursor, isGrey: !visible.contains(index))
+            let isOnScreen = columnsOnScreen.contains(index)
+            let text = isShown && !isOnScreen ? TextWidth.padRight(title, 16) + " no room" : title
+            return .choice(DialogLine.check(isShown), text, isFocused: place == cursor, isGrey: !isOnScreen)
         }
         canvas.putDialog("Columns", lines)
     }

@@ -13,6 +13,7 @@ protocol ConsoleDialog: Dialog {
 
 extension ChoiceMenu {
     static func vhosts(_ state: ConsoleState) -> ChoiceMenu {
+        // Nil stands for all vhosts.
         let vhosts = [nil] + state.vhosts.map(Optional.some)
         return ChoiceMenu(
             title: "Vhost", verb: "show", key: "v", choices: vhosts.map { ($0 == nil ? "0" : " ", $0 ?? "all vhosts") },
@@ -27,7 +28,8 @@ extension ChoiceMenu {
         let mark = order?.isDescending == true ? "▼" : "▲"
         return ChoiceMenu(
             title: "Sort by", verb: "sort by it", key: "s",
-            choices: keys.enumerated().map { ($0 == order?.key ? mark : " ", $1.title) }, cursor: order?.key ?? 0,
+            choices: keys.enumerated().map { index, key in (index == order?.key ? mark : " ", key.title) },
+            cursor: order?.key ?? 0,
             choose: { key, _ in [.sort(byKey: key)] })
     }
 }

@@ -30,6 +30,7 @@ struct HelpScreen: ConsoleDialog {
         switch (key, search) {
         case ("/", nil): next = HelpScreen(search: TextField())
         case (.escape, _?): next = HelpScreen()
+        // These keys scroll or close the help even during a search. Without a search, all other keys come here too.
         case (.up, _), (.down, _), (.pageUp, _), (.pageDown, _), (.enter, _), (.control("c"), _), (_, nil):
             let count = Self.lines(for: state, width: state.size.columns, matching: search?.text ?? "").count
             guard key != "?", let top = key.scroll(top, rows: rows(in: state.size), count: count) else {
@@ -51,20 +52,23 @@ struct HelpScreen: ConsoleDialog {
         self = HelpScreen(search: field)
     }
 
-    /// How many lines fit below the field of the search.
+    /// How many lines of help fit. The header, the footer and the two borders take four rows, and a search one more.
     private func rows(in size: Size) -> Int { max(1, size.rows - (search == nil ? 4 : 5)) }
 
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
         let size = canvas.size
         let lines = Self.lines(for: state, width: size.columns, matching: search?.text ?? "").dropFirst(top)
-        let (inner, keyWidth) = Self.widths(size.columns)
-        let area = Rect(column: (size.columns - inner - 4) / 2, row: 1, columns: inner + 4, rows: size.rows - 2)
+        let (innerWidth, keyWidth) = Self.widths(size.columns)
+        let area = Rect(
+            column: (size.columns - innerWidth - 4) / 2, row: 1, columns: innerWidth + 4, rows: size.rows - 2)
         canvas.putBox("Keys: \(state.keyScope.title)", in: area, hidden: lines.count - rows(in: size))
         if let search {
             canvas.put("/", .key, column: area.column + 2, row: area.row + 1, on: .dialog)
-            canvas.put(field: search, column: area.column + 4, row: area.row + 1, width: inner - 2)
+            canvas.put(field: search, column: area.column + 4, row: area.row + 1, width: innerWidth - 2)
         }
-        for (row, line) in zip(area.endRow - 1 - rows(in: size)..<area.endRow - 1, lines) {
+        let bottomBorder = area.endRow - 1
+        let firstRow = bottomBorder - rows(in: size)
+        for (row, line) in zip(firstRow..<bottomBorder, lines) {
             switch line {
             case .head(let text): canvas.put(text, .header, column: area.column + 2, row: row, on: .dialog)
             case .item(let keys, let text, let isBarred):
@@ -114,15 +118,17 @@ struct HelpScreen: ConsoleDialog {
     private static func sections(_ state: ConsoleState) -> [Section] {
         func items(_ actions: [Action]) -> [Item] { actions.map { item($0, state, refusal: state.refusal(of: $0)) } }
         func terms(_ terms: [(String, String)]) -> [Item] { terms.map { ($0, $1, false, "") } }
-        let own = (state.keyScope.isDetail ? [] : [Action.open]) + state.keyScope.panelActions
-        let common = state.shownActions.filter { !own.contains($0) }
+        let panelActions = (state.keyScope.isDetail ? [] : [Action.open]) + state.keyScope.panelActions
+        let commonActions = state.shownActions.filter { !panelActions.contains($0) }
         let listing = state.panel.listing
-        var sections: [Section] = [("Here", items(own.filter { $0.group != .list } + own.filter { $0.group == .list }))]
+        var sections: [Section] = [
+            ("Here", items(panelActions.filter { $0.group != .list } + panelActions.filter { $0.group == .list }))
+        ]
         if state.keyScope.isList, let column = state.sortColumn.flatMap({ listing?.columns[$0] }) {
             sections.append(("Sorted by", terms([(column.title, column.meaning)])))
         }
         for group in [Action.Group.list, .move, .view, .change, .console] {
-            sections.append((group.rawValue, items(common.filter { $0.group == group })))
+            sections.append((group.rawValue, items(commonActions.filter { $0.group == group })))
         }
         sections.append(("On the screen", terms(state.panel.type.legend.map { ($0.part, $0.meaning) })))
         if let listing {
@@ -134,12 +140,12 @@ struct HelpScreen: ConsoleDialog {
 
     /// The actions that the current view does not offer, each listed under the first view that does.
     private static func otherPanels(_ state: ConsoleState) -> [Section] {
-        var seen = Set(state.keyScope.actions)
-        let hidden = state.hiddenPanels.flatMap { [KeyScope.panel($0), .detail($0)] }
+        var listedActions = Set(state.keyScope.actions)
+        let hiddenPlaces = state.hiddenPanels.flatMap { [KeyScope.panel($0), .detail($0)] }
         // The overview comes last, because it only repeats actions that belong to other panels.
-        let places = KeyScope.all.filter { !hidden.contains($0) && $0 != .panel(.overview) } + [.panel(.overview)]
+        let places = KeyScope.all.filter { !hiddenPlaces.contains($0) && $0 != .panel(.overview) } + [.panel(.overview)]
         return places.map { place in
-            let actions = place.panelActions.filter { seen.insert($0).inserted }
+            let actions = place.panelActions.filter { listedActions.insert($0).inserted }
             return ("In \(place.isDetail ? place.title.lowercased() : place.title)", actions.map { item($0, state) })
         }
     }

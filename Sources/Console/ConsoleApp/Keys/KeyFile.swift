@@ -84,10 +84,10 @@ struct KeyFile {
 
     /// Why the name of a key is refused.
     private static func refusal(of name: String) -> String {
-        for (letter, same) in Key.indistinguishable {
+        for (letter, sameKey) in Key.indistinguishable {
             let names = ["ctrl-", "control-", "^"].map { "\($0)\(letter)" }
             guard names.contains(name.lowercased()) else { continue }
-            return "a terminal cannot tell '\(name)' from '\(same.name)'; choose another key"
+            return "a terminal cannot tell '\(name)' from '\(sameKey.name)'; choose another key"
         }
         return "there is no key '\(name)'; try a, space, ctrl-d, F1, esc, enter, tab, up, pgdn …"
     }
@@ -95,17 +95,17 @@ struct KeyFile {
     /// Reports every key in the file that is already bound to another action in the same panel or detail view.
     private mutating func findConflicts(in map: KeyMap) {
         for (position, binding) in bindings.enumerated() {
-            let own = binding.action
-            for other in Action.all where other != own && map.keys(of: other).contains(binding.key) {
-                let places = own.places.filter(other.places.contains)
+            let action = binding.action
+            for other in Action.all where other != action && map.keys(of: other).contains(binding.key) {
+                let sharedPlaces = action.places.filter(other.places.contains)
                 // If two lines of the file conflict, only the later one is reported.
-                let isLater = bindings[position...].contains { $0.action == other && $0.key == binding.key }
-                guard !places.isEmpty, !isLater else { continue }
+                let isOtherBoundLater = bindings[position...].contains { $0.action == other && $0.key == binding.key }
+                guard !sharedPlaces.isEmpty, !isOtherBoundLater else { continue }
                 errors.append(
                     file.error(
-                        binding.node, own.name,
+                        binding.node, action.name,
                         "'\(binding.key.name)' is already bound to '\(other.name)' in "
-                            + places.map(\.title).joined(separator: ", ") + "; give one of them another key"))
+                            + sharedPlaces.map(\.title).joined(separator: ", ") + "; give one of them another key"))
             }
         }
     }

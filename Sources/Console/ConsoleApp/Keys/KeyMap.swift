@@ -20,11 +20,12 @@ package struct KeyMap: Sendable {
     ]
 
     /// If the user has bound the new standard key of a moved action to something else, the user's binding wins.
-    init(bindings own: [Action: [Key]]) {
-        var bindings = own
-        for action in Action.all where own[action] == nil && Self.movedActions.contains(action.name) {
-            let taken = own.filter { $0.key.places.contains(where: action.places.contains) }.values.joined()
-            bindings[action] = action.defaultKeys.filter { !taken.contains($0) }
+    init(bindings userBindings: [Action: [Key]]) {
+        var bindings = userBindings
+        for action in Action.all where userBindings[action] == nil && Self.movedActions.contains(action.name) {
+            let bindingsInSamePlaces = userBindings.filter { $0.key.places.contains(where: action.places.contains) }
+            let takenKeys = bindingsInSamePlaces.values.joined()
+            bindings[action] = action.defaultKeys.filter { !takenKeys.contains($0) }
         }
         self.bindings = bindings
     }
@@ -43,10 +44,10 @@ package struct KeyMap: Sendable {
         if let path {
             file = URL(filePath: path)
         } else {
-            guard let own = YAMLFile.folder(environment)?.appending(path: "keys.yaml"),
-                FileManager.default.fileExists(atPath: own.path(percentEncoded: false))
+            guard let defaultFile = YAMLFile.folder(environment)?.appending(path: "keys.yaml"),
+                FileManager.default.fileExists(atPath: defaultFile.path(percentEncoded: false))
             else { return standard }
-            file = own
+            file = defaultFile
         }
         let text: String
         do throws(FileError) {

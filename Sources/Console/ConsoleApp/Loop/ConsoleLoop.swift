@@ -26,9 +26,9 @@ final class ConsoleLoop {
     private let screen: Screen
     private let open: (ConsoleBroker) -> OpenBroker
     /// The broker on the screen.
-    private var shown: OpenBroker
+    private var visibleBroker: OpenBroker
     /// The brokers that were on the screen before.
-    private var hidden: [OpenBroker] = []
+    private var hiddenBrokers: [OpenBroker] = []
     /// Warnings about messages at risk that arrived after the user had quit, and so were never shown; nil until the
     /// user quits.
     private(set) var unseenResults: [String]?
@@ -36,41 +36,41 @@ final class ConsoleLoop {
     init(_ broker: ConsoleBroker, directory: BrokerDirectory, screen: Screen, waker: Waker, options: ConsoleOptions) {
         self.screen = screen
         open = { OpenBroker($0, directory: directory, screen: screen, waker: waker, options: options) }
-        shown = open(broker)
-        shown.session.recorder.writer = options.recording
+        visibleBroker = open(broker)
+        visibleBroker.session.recorder.writer = options.recording
     }
 
     /// Runs until the user quits or a signal ends the console. The event `first` is handled before any input.
     func run(after first: ConsoleEvent?) -> ConsoleRunner.End {
-        if let first { shown.update(first) }
+        if let first { visibleBroker.update(first) }
         while true {
             // If a new page of queues is about to arrive, skip this frame: drawing the old rows would only delay the
             // new ones.
-            let awaitsPage = exchange(&shown.session.awaitsPage, with: false)
+            let awaitsPage = exchange(&visibleBroker.session.awaitsPage, with: false)
             if !awaitsPage { draw() }
-            let ticking = [shown] + hidden.filter(\.state.hasWork)
-            let wait = ticking.map { $0.state.nextTick - $0.session.client.now }.min() ?? .zero
-            let events = screen.events(timeout: awaitsPage ? Self.pageWait : max(.zero, wait))
-            for event in events where !shown.state.isPastedYes(event, among: events) {
-                if let end = shown.session.handle(event, &shown.state) {
+            let activeBrokers = [visibleBroker] + hiddenBrokers.filter(\.state.hasWork)
+            let timeToNextTick = activeBrokers.map { $0.state.nextTick - $0.session.client.now }.min() ?? .zero
+            let events = screen.events(timeout: awaitsPage ? Self.pageWait : max(.zero, timeToNextTick))
+            for event in events where !visibleBroker.state.isPastedYes(event, among: events) {
+                if let end = visibleBroker.session.handle(event, &visibleBroker.state) {
                     finish()
                     return end
                 }
                 followSwitch()
             }
             receiveAnswers()
-            for broker in [shown] + hidden { broker.update(.tick) }
+            for broker in [visibleBroker] + hiddenBrokers { broker.update(.tick) }
         }
     }
 
     private func draw() {
-        shown.state.others = OtherBrokers(hidden.map(\.state))
-        let duration = ContinuousClock().measure { screen.draw(shown.state.render(screen.size)) }
-        for open in [shown] + hidden { open.session.broker.onFrame?(duration) }
+        visibleBroker.state.others = OtherBrokers(hiddenBrokers.map(\.state))
+        let duration = ContinuousClock().measure { screen.draw(visibleBroker.state.render(screen.size)) }
+        for broker in [visibleBroker] + hiddenBrokers { broker.session.broker.onFrame?(duration) }
     }
 
     private func receiveAnswers() {
-        for broker in [shown] + hidden {
+        for broker in [visibleBroker] + hiddenBrokers {
             for event in broker.session.mailbox.drain() {
                 broker.update(event)
                 if case .performed(let mutation, .success(let result)) = event {
@@ -78,7 +78,7 @@ final class ConsoleLoop {
                         "\(mutation.words.verb) \(mutation.words.title): \($0.clause)"
                     }
                 }
-                if broker !== shown { shown.state.tell(event, on: broker.state.contextName) }
+                if broker !== visibleBroker { visibleBroker.state.tell(event, on: broker.state.contextName) }
                 followSwitch()
             }
         }
@@ -86,29 +86,31 @@ final class ConsoleLoop {
 
     /// Switches to another context if the visible state has requested that.
     private func followSwitch() {
-        guard let name = shown.session.wantedContext.take() else { return }
-        let reached = shown.session.reached.take().flatMap { $0.settings.context?.name == name ? $0 : nil }
-        guard let next = hidden.first(where: { $0.state.contextName == name }) ?? reached.map(open) else {
+        guard let name = visibleBroker.session.wantedContext.take() else { return }
+        let newBroker = visibleBroker.session.reached.take().flatMap { $0.settings.context?.name == name ? $0 : nil }
+        let hiddenBroker = hiddenBrokers.first { $0.state.contextName == name }
+        guard let next = hiddenBroker ?? newBroker.map(open) else {
             preconditionFailure("a state asks only for a context that is open or has just answered")
         }
-        next.appear(after: shown)
-        shown.hide()
-        hidden = hidden.filter { $0 !== next } + [shown]
-        shown = next
-        shown.state.others = OtherBrokers(hidden.map(\.state))
+        next.appear(after: visibleBroker)
+        visibleBroker.hide()
+        hiddenBrokers = hiddenBrokers.filter { $0 !== next } + [visibleBroker]
+        visibleBroker = next
+        visibleBroker.state.others = OtherBrokers(hiddenBrokers.map(\.state))
     }
 
     /// Waits a short time for running changes, so that their results are logged, and for the end of a tail.
     private func finish() {
-        let all = [shown] + hidden
+        let brokers = [visibleBroker] + hiddenBrokers
         unseenResults = []
-        shown.state.opening = nil
-        for broker in all { broker.session.stop(&broker.state) }
-        let hasJob = all.contains {
+        visibleBroker.state.opening = nil
+        for broker in brokers { broker.session.stop(&broker.state) }
+        let hasJob = brokers.contains {
             $0.state.feed?.isQueue == true || $0.state.activities.contains { !$0.stopsOnSwitch }
         }
         let deadline = ContinuousClock.now + (hasJob ? Self.jobWait : Self.changeWait)
-        while all.contains(where: { $0.session.pendingChanges > 0 || $0.session.workers.isBusy }), .now < deadline {
+        func isBusy(_ broker: OpenBroker) -> Bool { broker.session.pendingChanges > 0 || broker.session.workers.isBusy }
+        while brokers.contains(where: isBusy), .now < deadline {
             draw()
             // After a hangup, every wait returns immediately. Sleep so that the loop does not spin.
             if screen.events(timeout: max(.zero, deadline - .now)).contains(.terminate(signal: SIGHUP)) {
@@ -116,7 +118,7 @@ final class ConsoleLoop {
             }
             receiveAnswers()
         }
-        for broker in all { broker.session.save(&broker.state, isLast: true) }
+        for broker in brokers { broker.session.save(&broker.state, isLast: true) }
     }
 }
 

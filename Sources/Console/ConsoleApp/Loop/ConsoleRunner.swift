@@ -52,12 +52,13 @@ package struct ConsoleRunner {
     package func run() throws(ScreenError) -> End {
         let waker = try Waker()
         let screen = try Screen(options: Screen.Options(logPath: options.outputLog, hasMouse: true), waker: waker)
-        var lastWords: [String] = []
-        defer { lastWords.forEach(options.tellAfterwards) }
+        var unseenWarnings: [String] = []
+        // Deferred blocks run in reverse order, so the warnings are printed after the terminal is restored.
+        defer { unseenWarnings.forEach(options.tellAfterwards) }
         defer { screen.close() }
         defer { UserCommand.killDetached() }
         let loop = ConsoleLoop(broker, directory: directory, screen: screen, waker: waker, options: options)
-        defer { lastWords = loop.unseenResults ?? [] }
+        defer { unseenWarnings = loop.unseenResults ?? [] }
         return loop.run(after: interruptedMoves())
     }
 }
@@ -131,8 +132,9 @@ struct Session {
     /// Writes the new events, the recording and the preferences.
     mutating func save(_ state: inout ConsoleState, isLast: Bool = false) {
         // Saving the preferences blocks on the disk, so it waits until the user stops typing.
-        if isLast || state.now - state.inputAt >= ConsoleState.restTime, let old = savedPreferences.take() {
-            state.savePreferences(since: old, to: PreferencesFile(beside: actionLog))
+        let isUserIdle = state.now - state.inputAt >= ConsoleState.restTime
+        if isLast || isUserIdle, let oldPreferences = savedPreferences.take() {
+            state.savePreferences(since: oldPreferences, to: PreferencesFile(beside: actionLog))
         }
         do {
             try recorder.save(&state, isLast: isLast)

@@ -108,9 +108,11 @@ package struct ConsoleState: PanelContext {
         for panel in PanelID.allCases { updateList(of: panel) }
         afterAnswer(in: OverviewPanel.self, hasSameLists: false)
         tour = settings.hasTour ? Tour() : nil
-        status =
-            (settings.problems + settings.themes.problems).first.map { StatusMessage(outcome: .failed, text: "\($0)") }
-            ?? settings.welcome?.status(self)
+        if let fileError = (settings.problems + settings.themes.problems).first {
+            status = StatusMessage(outcome: .failed, text: "\(fileError)")
+        } else {
+            status = settings.welcome?.status(self)
+        }
     }
 
     /// The view whose key bindings are active: the open panel, or the detail view of an object in it.
@@ -166,8 +168,8 @@ package struct ConsoleState: PanelContext {
     mutating func store<Own: Panel>(_ own: Own) { self[Own.self] = own }
 
     package func with(_ panel: some Panel) -> any PanelContext {
-        var changed = self
-        changed.store(panel)
-        return changed
+        var copy = self
+        copy.store(panel)
+        return copy
     }
 }

@@ -60,8 +60,8 @@ extension PanelID {
 
     /// The conditions for opening the panel.
     var needs: [Precondition] {
-        var live = Precondition { $0.isReplay ? "not available in a recording" : nil }
-        live.isFeature = true
-        return (isRecorded ? [] : [live]) + type.needs
+        var needsLiveBroker = Precondition { $0.isReplay ? "not available in a recording" : nil }
+        needsLiveBroker.isFeature = true
+        return (isRecorded ? [] : [needsLiveBroker]) + type.needs
     }
 }

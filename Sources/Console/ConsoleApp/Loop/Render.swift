@@ -27,7 +27,9 @@ extension ConsoleState {
         let layout = ChromeLayout(size)
         guard layout.activity != nil || showsWelcome else { return layout.panel }
         let rows = footnotes(on: size).reduce(0) { $0 + $1.rowCount(on: size) }
-        return layout.panel.top(layout.panel.rows + 1 - max(1, rows))
+        // The layout already reserves one row for the status message.
+        let extraRows = max(0, rows - 1)
+        return layout.panel.top(layout.panel.rows - extraRows)
     }
 
     package var coveredRows: Int { ChromeLayout(size).panel.rows - panelArea(on: size).rows }

@@ -18,14 +18,14 @@ struct ScreenFollower: Sendable {
     mutating func follow(_ state: ConsoleState) -> [MonitorCommand] {
         var commands: [MonitorCommand] = []
         let neededResources = state.dialog?.resources ?? []
-        if neededResources != dialogResources,
-            !neededResources.symmetricDifference(dialogResources).isSubset(of: state.panel.resources)
-        {
+        let changedResources = neededResources.symmetricDifference(dialogResources)
+        // A change does not matter if the panel polls those resources anyway.
+        if !changedResources.isEmpty, !changedResources.isSubset(of: state.panel.resources) {
             commands.append(.show(state.panel.resources.union(neededResources)))
         }
-        let detailed = state.isSelectionResting ? state.panel.list?.detailed(state) : nil
-        let opened = detailed.flatMap { state.panel.list?.request($0, state) }
-        if opened != detail { commands.append(.open(opened)) }
+        let detailedObject = state.isSelectionResting ? state.panel.list?.detailed(state) : nil
+        let newDetail = detailedObject.flatMap { state.panel.list?.request($0, state) }
+        if newDetail != detail { commands.append(.open(newDetail)) }
         // A changed filter is sent immediately. Changed rows and charts are sent once the selection stops moving.
         var newFocus = focus
         newFocus.filter = state.monitor.hasManyQueues ? queueFilter(state) : nil
@@ -35,7 +35,7 @@ struct ScreenFollower: Sendable {
         }
         if newFocus != focus { commands.append(.focus(newFocus)) }
         dialogResources = neededResources
-        detail = opened
+        detail = newDetail
         focus = newFocus
         return commands
     }
@@ -49,10 +49,11 @@ struct ScreenFollower: Sendable {
             guard state.list.filterError == nil, field.text.exact != focus.filter?.text.exact else {
                 return focus.filter
             }
-            guard let typed = QueueFilter(field.text) else { return nil }
-            return state.monitor.counted?.canApply(typed) == true ? typed : focus.filter
+            guard let typedFilter = QueueFilter(field.text) else { return nil }
+            return state.monitor.counted?.canApply(typedFilter) == true ? typedFilter : focus.filter
         }
-        return state.list.filter == focus.filter?.text ?? "" ? focus.filter : QueueFilter(state.list.filter)
+        let sentText = focus.filter?.text ?? ""
+        return state.list.filter == sentText ? focus.filter : QueueFilter(state.list.filter)
     }
 }
 
@@ -69,7 +70,9 @@ extension ConsoleState {
         let hasPreview = panel == .queues && isTall
         guard let ref = list.opened ?? (hasPreview ? list.selection : nil) else { return nil }
         let subject = charts(of: ref).first?.subject
-        return chartSpan == .minute ? subject : subject?.queue.map(ChartSubject.queueHour) ?? subject
+        if chartSpan == .minute { return subject }
+        // Only queues have a longer history.
+        return subject?.queue.map(ChartSubject.queueHour) ?? subject
     }
 }
 

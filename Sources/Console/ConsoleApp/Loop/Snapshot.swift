@@ -66,14 +66,14 @@ package struct Snapshot: Sendable {
         {
             guard sample.value?.isWhole == false else { return sample }
             var items: [Item] = []
-            var number = 1
+            var pageNumber = 1
             while true {
-                let page = try await read(number)
+                let page = try await read(pageNumber)
                 items += page.items
-                if page.items.isEmpty || number >= page.pageCount {
+                if page.items.isEmpty || pageNumber >= page.pageCount {
                     return sample.map { [items] _ in Page(whole: items) }
                 }
-                number += 1
+                pageNumber += 1
             }
         }
         func request(_ page: Int) -> ListRequest {
@@ -127,14 +127,14 @@ package struct Snapshot: Sendable {
         }
         let start = client.now
         let polling = Task { await client.run() }
-        let clock = Task {
+        let timer = Task {
             // This task is cancelled once the answers have arrived.
             guard (try? await Task.sleep(for: timeout)) != nil else { return }
             publish.finish()
         }
         defer {
             polling.cancel()
-            clock.cancel()
+            timer.cancel()
         }
         for await state in states {
             switch state.status {

@@ -31,10 +31,13 @@ extension Tour.Step {
         if let dialog = state.dialog {
             // Guide the user through the dialog only if it belongs to this step's action and object. Otherwise the tour
             // could lead them to confirm the wrong change.
-            return state.lastAction == action && isAimed(state) ? move(in: dialog) : "press esc"
+            let isDialogOfStep = state.lastAction == action && isAimed(state)
+            return isDialogOfStep ? move(in: dialog) : "press esc"
         }
+        // Return to live data, and leave any messages that this step does not need.
         if state.past.shownTime != nil || state.monitor.isPaused { return press(.pause) }
         if state.panel == .messages, state.feed?.isActive == true, !isBrowsing(state) { return press(.back) }
+        // Wait for work that is already in progress.
         if isBrowsing(state), state.feed?.hold?.isReading != false { return "wait" }
         if state.status?.outcome == .pending || state[QueuesPanel.self].move != nil { return "wait" }
         if state.feed?.isActive == true, state.feed?.sendBack != nil { return "wait" }
@@ -48,6 +51,7 @@ extension Tour.Step {
         }
         if isAimed(state), state.refusal(of: action) == nil { return press(action) }
 
+        // Lead the user to the step's object: open its panel, select its row, or remove whatever hides that row.
         if state.keyScope != .panel(panel) { return press(.show(panel)) }
         let list = state.list
         if let row = row(state), !state.actsOnMarks {
@@ -132,8 +136,8 @@ extension Tour.Step {
 
     private static func move(inPlainForm form: Form) -> String {
         if let field = form.fields.first(where: { $0.key == .queue }), field.text != Tour.unbound.queue {
-            let isBegun = form.focused?.key == .queue && Tour.unbound.queue.hasPrefix(field.text)
-            return isBegun ? "type \(Tour.unbound.queue)" : "press esc"
+            let isTypingName = form.focused?.key == .queue && Tour.unbound.queue.hasPrefix(field.text)
+            return isTypingName ? "type \(Tour.unbound.queue)" : "press esc"
         }
         if form.focus == form.cancel { return "press tab" }
         return form.problem == nil ? "press enter" : "press esc"

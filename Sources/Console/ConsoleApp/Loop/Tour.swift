@@ -39,8 +39,8 @@ struct Tour: Sendable {
     /// The current step; nil when the tour is done. Restarting a crashed node comes first, because its queues cannot be
     /// repaired while it is down.
     func step(_ state: ConsoleState) -> Step? {
-        let open = Self.steps(state).filter { !done.contains($0) }
-        return open.contains(.restart) && done.contains(.crash) ? .restart : open.first
+        let remainingSteps = Self.steps(state).filter { !done.contains($0) }
+        return remainingSteps.contains(.restart) && done.contains(.crash) ? .restart : remainingSteps.first
     }
 
     /// Marks a step as done if this successful change completes it.
@@ -83,10 +83,12 @@ struct Tour: Sendable {
         }
         guard let page = monitor.queues.value else { return }
         func queue(_ id: QueueID) -> QueueInfo? { page.items.first { $0.id == id } }
-        if queue(Self.stuck)?.messageStats?.ack?.value ?? 0 > 0 { done.insert(.free) }
+        let ackCount = queue(Self.stuck)?.messageStats?.ack?.value ?? 0
+        if ackCount > 0 { done.insert(.free) }
         // Skip the step if the user has purged or deleted the dead letters, because none are left to send back.
-        let isGone = queue(Self.deadLetters).map { $0.messages == 0 } ?? (page.items.count == page.totalCount)
-        if isGone, step(state) == .sendBack { done.insert(.sendBack) }
+        let listsAllQueues = page.items.count == page.totalCount
+        let hasNoDeadLetters = queue(Self.deadLetters).map { $0.messages == 0 } ?? listsAllQueues
+        if hasNoDeadLetters, step(state) == .sendBack { done.insert(.sendBack) }
     }
 
     /// The text on the screen. It fits one line of 80 columns.
@@ -120,7 +122,8 @@ extension ConsoleState {
         // Show a filter error here too, because the border of the list has room only for its beginning.
         if typedFilter != nil, let error = list.filterError { return StatusMessage(outcome: .failed, text: error) }
 
-        return statusLifetime.map { now - statusAt >= $0 } == true ? nil : status
+        if let statusLifetime, now - statusAt >= statusLifetime { return nil }
+        return status
     }
 
     /// How long the status message is shown; nil if it is about something that is still going on.

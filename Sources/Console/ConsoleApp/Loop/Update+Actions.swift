@@ -16,7 +16,7 @@ extension ConsoleState {
             status = .note("\(action.label): \(reason)")
             return []
         }
-        lastAction = action == .redraw ? lastAction : action.standIn(self) ?? action
+        if action != .redraw { lastAction = action.standIn(self) ?? action }
         if action == .open, panel == .contexts { list.keepSelection() }
         if let effects = perform(action, in: panel.type) { return effects }
         guard let run = (action.standIn(self) ?? action).run else { return performCommon(action) }
@@ -27,11 +27,12 @@ extension ConsoleState {
 
     mutating func show(_ panel: PanelID, by step: Trail.Step = .direct) -> [Effect] {
         trail.record(step, from: self.panel, to: panel)
-        let before = wantedQueues
+        let previousRequest = wantedQueues
         self.panel = panel
         // Show what arrived while another panel was open.
         updateRows()
-        return [.monitor(.show(panel.resources))] + (wantedQueues == before ? [] : [.monitor(.list(wantedQueues))])
+        return [.monitor(.show(panel.resources))]
+            + (wantedQueues == previousRequest ? [] : [.monitor(.list(wantedQueues))])
     }
 
     /// The page of queues to request. The filter applies only in the queues panel: other panels show totals of all
@@ -121,9 +122,9 @@ extension ConsoleState {
             return monitor.isPaused || monitor.overview.isStale
                 ? "The broker runs in this process. Clients may be connected; the data is out of date." : nil
         }
-        let clients = connections == 1 ? "1 connection is" : "\(connections.grouped) connections are"
-        let held = messages == 1 ? "1 message is" : "\(messages.grouped) messages are"
-        return "The broker runs in this process: \(clients) open and \(held) queued."
+        let connectionsText = connections == 1 ? "1 connection is" : "\(connections.grouped) connections are"
+        let messagesText = messages == 1 ? "1 message is" : "\(messages.grouped) messages are"
+        return "The broker runs in this process: \(connectionsText) open and \(messagesText) queued."
     }
 
     /// Quits or suspends the console. An embedded broker stops with the console, so in that case the user is asked

@@ -13,14 +13,16 @@ extension ConsoleState {
     /// precedence.
     var activityLine: String? {
         let activities = activities
-        return activities.first { $0.lineElsewhere != nil }?.line ?? others.activity
-            ?? activities.compactMap(\.line).first ?? MessagesPanel.reminder(self)
+        if let line = activities.first(where: { $0.lineElsewhere != nil })?.line { return line }
+        if let lineOfOtherBroker = others.activity { return lineOfOtherBroker }
+        return activities.compactMap(\.line).first ?? MessagesPanel.reminder(self)
     }
 
     /// Stops the open panel's background work or, if it has none, the most important work of another panel. If nothing
     /// is running, stops waiting for changes whose result is unknown.
     mutating func stopActivity() -> [Effect] {
-        if let activity = (panel.type as? any BackgroundPanel.Type)?.activity(self) ?? activities.first {
+        let panelActivity = (panel.type as? any BackgroundPanel.Type)?.activity(self)
+        if let activity = panelActivity ?? activities.first {
             return apply(activity.stop)
         }
         stopWaiting()

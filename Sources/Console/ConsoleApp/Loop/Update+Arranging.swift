@@ -32,10 +32,12 @@ extension ConsoleState {
 
     /// Sorts by the next sortable column to the left (`step` is -1) or to the right (`step` is 1).
     mutating func sort(towards step: Int) -> [Effect] {
-        let shown = tableLayout.places.map(\.index).filter { sortKey(of: $0) != nil }
-        guard !shown.isEmpty else { return [] }
-        let place = sortColumn.flatMap(shown.firstIndex(of:)) ?? (step > 0 ? -1 : 0)
-        return sort(byColumn: shown[(place + step + shown.count) % shown.count])
+        let sortableColumns = tableLayout.places.map(\.index).filter { sortKey(of: $0) != nil }
+        guard !sortableColumns.isEmpty else { return [] }
+        // If the current sort column is not visible, a step to the right selects the first column, and one to the left
+        // the last.
+        let place = sortColumn.flatMap(sortableColumns.firstIndex(of:)) ?? (step > 0 ? -1 : 0)
+        return sort(byColumn: sortableColumns[(place + step + sortableColumns.count) % sortableColumns.count])
     }
 
     /// Sorts by a column if the list can be sorted by it.
@@ -48,7 +50,7 @@ extension ConsoleState {
     mutating func sort(byKey key: Int) -> [Effect] {
         guard let listing = panel.listing else { return [] }
         let isNumber = listing.sortKeys[key].column.map { listing.columns[$0].kind != .text } ?? false
-        let isDescending = wantedOrder.flatMap { $0.key == key ? !$0.isDescending : nil } ?? isNumber
+        let isDescending = if let order = wantedOrder, order.key == key { !order.isDescending } else { isNumber }
         preferences.orders[panel.name] = Preferences.Order(by: listing.sortKeys[key].id, descending: isDescending)
         return setOrder(ListOrder(key: key, isDescending: isDescending), of: panel)
     }

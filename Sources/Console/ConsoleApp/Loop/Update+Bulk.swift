@@ -16,24 +16,24 @@ extension ConsoleState {
             dialog = question
             return
         }
-        let stop = hasWaitingBulk ? "; \(keyName(of: .back)) stops it" : ""
+        let stopHint = hasWaitingBulk ? "; \(keyName(of: .back)) stops it" : ""
         status = .note(
-            "\(question.button.lowercased()): wait, \(run.verb) is still at \(run.done) of \(run.total)\(stop)")
+            "\(question.button.lowercased()): wait, \(run.verb) is still at \(run.done) of \(run.total)\(stopHint)")
     }
 
     /// Requests the side effects of the changes in the open bulk dialog. This happens when the dialog opens, and again
     /// whenever "keep a copy" is toggled.
     mutating func settleBulkDialog() -> [Effect] {
         guard var question = dialog as? BulkDialog, question.ticket == nil, case .pending = question.lookup,
-            var combined = question.mutations.first
+            var combinedChange = question.mutations.first
         else { return [] }
         let ticket = nextTicket()
         question.ticket = ticket
         // Merge the changes into one mutation, so that a single request reads all their side effects.
-        combined.changes = question.mutations.flatMap(\.changes)
-        combined.readBlastRadius = { _, effects in BlastRadius { _ in effects.planDetails } }
+        combinedChange.changes = question.mutations.flatMap(\.changes)
+        combinedChange.readBlastRadius = { _, effects in BlastRadius { _ in effects.planDetails } }
         dialog = question
-        return [.reread(ticket, combined)]
+        return [.reread(ticket, combinedChange)]
     }
 
     /// Asks for confirmation to undo the last change that can be undone.
@@ -123,11 +123,11 @@ extension BulkDialog: ConsoleDialog {
         if let typingReason {
             // The instruction to type the number goes near the top, where a long plan or a long list of objects cannot
             // push it off the screen.
-            let sentenceLines = lines.count - objectLines.count
-            let place = sentenceLines > Self.maxLinesAboveRequest ? 0 : sentenceLines
+            let sentenceLineCount = lines.count - objectLines.count
+            let insertionIndex = sentenceLineCount > Self.maxLinesAboveRequest ? 0 : sentenceLineCount
             let text = "\(typingReason): type \(mutations.count), the number of queues, to confirm."
             lines.insert(
-                contentsOf: DialogLine.wrap(text, .warning, width, limit: 3), at: place)
+                contentsOf: DialogLine.wrap(text, .warning, width, limit: 3), at: insertionIndex)
             lines += [.empty, .field("number", field, isFocused: focus == .field)]
         }
         if alternative != nil {

@@ -9,8 +9,10 @@ extension ConsoleState {
     /// change again, with the broker's reason.
     mutating func open(_ form: Form) {
         var form = form
-        if let sent = sentForm, let reason = sent.form.refusal, form.sends(sent.mutation, with: sent.form.fields) {
-            form.fields = sent.form.fields
+        if let submission = sentForm, let reason = submission.form.refusal,
+            form.sends(submission.mutation, with: submission.form.fields)
+        {
+            form.fields = submission.form.fields
             form = form.refused(reason, at: now)
             sentForm = nil
         }
@@ -24,27 +26,28 @@ extension ConsoleState {
         let effects = isChecked ? send(mutation) : confirm(mutation, followsForm: true)
         // An empty `effects` means that the console itself refused the change, for example because the endpoint is
         // locked again.
-        sentForm = SentForm(form: form.refused(effects.isEmpty ? status?.text : nil, at: now), mutation: mutation)
+        let refusal = effects.isEmpty ? status?.text : nil
+        sentForm = SentForm(form: form.refused(refusal, at: now), mutation: mutation)
         return effects
     }
 
     /// Reopens a form with what was typed, after the user has cancelled the confirmation that followed it.
     mutating func reopenForm(of mutation: Mutation) {
-        guard let sent = sentForm, sent.mutation == mutation else { return }
+        guard let submission = sentForm, submission.mutation == mutation else { return }
         sentForm = nil
-        dialog = sent.form.refused(nil, at: now)
+        dialog = submission.form.refused(nil, at: now)
     }
 
     /// Handles the result of a form's change. It selects the created object, or reopens the form with the reason for a
     /// refusal.
     mutating func finishForm(of mutation: Mutation, _ result: Result<MutationResult, EndpointError>) {
-        guard let sent = sentForm, sent.mutation == mutation else { return }
+        guard let submission = sentForm, submission.mutation == mutation else { return }
         sentForm = nil
-        if case .success = result, sent.isAwaited, let ref = mutation.creates { self[ref.panel].awaited = ref }
+        if case .success = result, submission.isAwaited, let ref = mutation.creates { self[ref.panel].awaited = ref }
         // After a timeout the change may have been made: do not invite the user to send it twice.
         guard case .failure(let error) = result, !error.isUnanswered, !error.leavesResultUnknown else { return }
-        let form = sent.form.refused(error.message, at: now)
-        if sent.isAwaited, dialog == nil {
+        let form = submission.form.refused(error.message, at: now)
+        if submission.isAwaited, dialog == nil {
             dialog = form
         } else {
             sentForm = SentForm(form: form, mutation: mutation, isAwaited: false)

@@ -37,23 +37,26 @@ extension ConsoleState {
         }
         let isLive = !showsPast
         return TimeAxis(span: span, marks: marks) { age in
-            age == .zero && isLive ? "now" : String(clock.time(end - age / .seconds(1)).prefix(span == .minute ? 8 : 5))
+            if age == .zero, isLive { return "now" }
+            // Keep HH:MM:SS on a chart of one minute, and HH:MM on a longer one.
+            let length = span == .minute ? 8 : 5
+            return String(clock.time(end - age / .seconds(1)).prefix(length))
         }
     }
 
     /// Stores a new state of the monitor. If the user is viewing an earlier state, the screen keeps showing that
     /// earlier state.
     mutating func receive(_ state: MonitorState) {
-        let endpoint = liveMonitor.endpoint
-        let before = monitor
+        let previousEndpoint = liveMonitor.endpoint
+        let previousState = monitor
         past.record(state)
         if past.shownTime == nil {
             monitor = state
             // This state was requested before the vhost was changed: its lists belong to the old one.
             if state.wantedQueues.vhost.exact != pageRequest.vhost.exact { monitor.forgetLists() }
         }
-        if state.endpoint != endpoint { cancelDialog(for: state.endpoint) }
-        updateRows(hasSameLists: monitor.hasSameLists(as: before))
+        if state.endpoint != previousEndpoint { cancelDialog(for: state.endpoint) }
+        updateRows(hasSameLists: monitor.hasSameLists(as: previousState))
     }
 
     /// Shows the state of an earlier or later refresh.
@@ -70,29 +73,33 @@ extension ConsoleState {
     /// Returns false if the history does not cover the time.
     mutating func travel(to time: Double, orLater: Bool = false) -> Bool {
         past.close()
-        let wanted = Duration(recorded: (time - monitor.wallClock) * 1_000)
-        guard let first = past.moments.first?.state.time, let last = past.moments.last?.state.time else { return false }
-        guard time >= monitor.wallClock, wanted >= first - Self.travelTolerance, wanted <= last + Self.travelTolerance
+        let targetTime = Duration(recorded: (time - monitor.wallClock) * 1_000)
+        guard let oldestTime = past.moments.first?.state.time, let newestTime = past.moments.last?.state.time else {
+            return false
+        }
+        guard time >= monitor.wallClock, targetTime >= oldestTime - Self.travelTolerance,
+            targetTime <= newestTime + Self.travelTolerance
         else {
-            let ends = [first, last].map { clock.time(monitor.wallClock + $0 / .seconds(1)) }
+            let ends = [oldestTime, newestTime].map { clock.time(monitor.wallClock + $0 / .seconds(1)) }
             status = .note("Data is only available from \(ends[0]) to \(ends[1]).")
             return false
         }
-        let later = orLater ? past.moments.firstIndex { $0.state.time >= wanted } : nil
-        stand(at: past.show(later ?? past.place(at: wanted), from: monitor))
+        let laterIndex = orLater ? past.moments.firstIndex { $0.state.time >= targetTime } : nil
+        stand(at: past.show(laterIndex ?? past.place(at: targetTime), from: monitor))
         return true
     }
 
     /// Shows the state at the most recent occurrence of a time of day, given in seconds since local midnight.
     mutating func travel(toTimeOfDay seconds: Int) {
         let offset = settings.utcOffset / .seconds(1)
-        let latest = monitor.wallClock + (past.moments.last?.state.time ?? now) / .seconds(1)
-        let localEnd = latest + offset + Self.travelTolerance / .seconds(1)
+        let newestTime = monitor.wallClock + (past.moments.last?.state.time ?? now) / .seconds(1)
+        let localEnd = newestTime + offset + Self.travelTolerance / .seconds(1)
         let secondsPerDay = 86_400.0
         let localMidnight = ((localEnd - Double(seconds)) / secondsPerDay).rounded(.down) * secondsPerDay
         _ = travel(to: localMidnight + Double(seconds) - offset)
     }
 
+    /// Shows a state, pauses a replay there, and tells the user which keys move through time.
     private mutating func stand(at state: MonitorState) {
         playback = playback.map { Playback(position: state.time, speed: $0.speed, isPlaying: false) }
         let keys = "Press \(keyName(of: .past)) for earlier, \(keyName(of: .future)) for later; \(keyName(of: .pause))"

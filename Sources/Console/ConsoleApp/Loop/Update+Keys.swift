@@ -17,14 +17,15 @@ extension ConsoleState {
             return perform(action)
         }
         guard let dialog else { return action.map { perform($0) } ?? [] }
-        if key == .pageDown || key == .pageUp, dialog is ConfirmDialog || dialog is BulkDialog || dialog is Form {
+        let hasPages = dialog is ConfirmDialog || dialog is BulkDialog || dialog is Form
+        if hasPages, key == .pageDown || key == .pageUp {
             dialogPage += key == .pageDown ? 1 : -1
             return []
         }
         // A key file may bind `y` to the action that opened the dialog. Holding that key down must not confirm it.
         if key == "y", dialog.takesYes, let action, (action.standIn(self) ?? action) == lastAction { return [] }
         if action == .redraw { return perform(.redraw) }
-        if let own = dialog as? any ConsoleDialog { return own.handle(key, &self) }
+        if let consoleDialog = dialog as? any ConsoleDialog { return consoleDialog.handle(key, &self) }
         return apply((dialog as? any PanelDialog)?.handle(key, self) ?? [])
     }
 
@@ -45,7 +46,9 @@ extension ConsoleState {
     /// Whether an input is a `y` that would confirm a dialog, but arrived together with other keys. That is how a
     /// terminal without bracketed paste sends pasted text.
     func isPastedYes(_ input: InputEvent, among inputs: [InputEvent]) -> Bool {
-        input == .key("y") && dialog?.takesYes == true && inputs.count { if case .key = $0 { true } else { false } } > 1
+        guard input == .key("y"), dialog?.takesYes == true else { return false }
+        let keyCount = inputs.count { if case .key = $0 { true } else { false } }
+        return keyCount > 1
     }
 
     mutating func paste(_ text: String) {

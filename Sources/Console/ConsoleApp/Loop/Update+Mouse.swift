@@ -29,7 +29,10 @@ extension ConsoleState {
         let layout = listLayout
         // Line 0 holds the column headers.
         let line = row - chrome.panel.row - layout.table.row
-        if line == 0 { return tableLayout.index(at: column - layout.table.column).map { sort(byColumn: $0) } ?? [] }
+        if line == 0 {
+            guard let clickedColumn = tableLayout.index(at: column - layout.table.column) else { return [] }
+            return sort(byColumn: clickedColumn)
+        }
         let index = list.top(height: layout.rowCount) + line - 1
         guard line > 0, line <= layout.rowCount, list.rows.indices.contains(index) else { return [] }
         let wasSelected = list.cursor == index

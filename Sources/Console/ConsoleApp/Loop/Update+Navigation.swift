@@ -16,7 +16,7 @@ extension ConsoleState {
     }
 
     private mutating func moveInList(by step: Int) -> [Effect] {
-        let before = list.selection
+        let previousSelection = list.selection
         let isAtEnd = step > 0 ? list.cursor >= list.rows.count - 1 : list.cursor == 0
         // Moving past the first or last row requests the previous or next page, if there is one.
         if abs(step) == 1, isAtEnd, let request = panel.listing?.arranger.request(turning: step, self) {
@@ -24,7 +24,7 @@ extension ConsoleState {
             return requestPage(request)
         }
         list.move(by: step)
-        if list.selection != before { selectedAt = now }
+        if list.selection != previousSelection { selectedAt = now }
         return []
     }
 
@@ -38,11 +38,12 @@ extension ConsoleState {
     }
 
     mutating func scrollColumns(_ step: Int) {
-        let before = tableLayout.places.map(\.index)
+        let previousColumns = tableLayout.places.map(\.index)
         // Keep scrolling until the visible columns change, because scrolling past a hidden column has no visible
         // effect.
-        for _ in list.listing?.columns ?? [] where tableLayout.places.map(\.index) == before {
-            if step > 0 ? tableLayout.dropped == 0 : list.firstColumn == 0 { return }
+        for _ in list.listing?.columns ?? [] where tableLayout.places.map(\.index) == previousColumns {
+            let isAtEdge = step > 0 ? tableLayout.dropped == 0 : list.firstColumn == 0
+            if isAtEdge { return }
             list.firstColumn += step
         }
     }
@@ -51,11 +52,11 @@ extension ConsoleState {
 
     mutating func openSelected() -> [Effect] {
         guard keyScope.isDetail else { return targetObject.map { open($0) } ?? [] }
-        guard let opens = list.detail.target(in: detailLines)?.opens else {
+        guard let linkedObject = list.detail.target(in: detailLines)?.opens else {
             status = .note("Nothing to open on this line. Use ↑↓ to select another.")
             return []
         }
-        return open(opens)
+        return open(linkedObject)
     }
 
     /// Opens an object in the panel for its type. Going back returns to the current panel.
@@ -70,6 +71,7 @@ extension ConsoleState {
         if hasWaitingBulk {
             stopBulk()
         } else if leavePast() {
+            // Returning to the present was the step back.
         } else if keyScope.isDetail {
             list.opened = nil
             if let origin = trail.origin { return show(origin, by: .back) }

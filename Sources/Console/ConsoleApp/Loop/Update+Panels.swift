@@ -9,9 +9,9 @@ extension ConsoleState {
     /// Lets `body` change a panel's state, and applies the effects that it returns. Returns nil if `body` does, which
     /// means that the panel did not handle the input.
     mutating func run<Own: Panel>(_: Own.Type, _ body: (inout Own, any PanelContext) -> [PanelEffect]?) -> [Effect]? {
-        var own = self[Own.self]
-        let effects = body(&own, self)
-        self[Own.self] = own
+        var panelState = self[Own.self]
+        let effects = body(&panelState, self)
+        self[Own.self] = panelState
         return effects.map { apply($0) }
     }
 
@@ -26,9 +26,9 @@ extension ConsoleState {
     mutating func afterEvent(in type: (some BackgroundPanel).Type) -> [Effect] { run(type) { $0.afterEvent($1) } ?? [] }
 
     mutating func afterAnswer<Own: BackgroundPanel>(in _: Own.Type, hasSameLists: Bool) {
-        var own = self[Own.self]
-        own.afterAnswer(self, hasSameLists: hasSameLists)
-        self[Own.self] = own
+        var panelState = self[Own.self]
+        panelState.afterAnswer(self, hasSameLists: hasSameLists)
+        self[Own.self] = panelState
     }
 
     mutating func apply(_ effects: [PanelEffect]) -> [Effect] {
@@ -40,8 +40,8 @@ extension ConsoleState {
     private mutating func apply(_ effect: PanelEffect) -> [Effect] {
         switch effect {
         case .update(let change):
-            let (own, effects) = change(self)
-            store(own)
+            let (panelState, effects) = change(self)
+            store(panelState)
             return apply(effects)
         case .status(let message): status = message
         case .appendToStatus(let text): status?.text += text
@@ -57,7 +57,9 @@ extension ConsoleState {
         case .enter(let panel, let ref):
             self[panel].opened = nil
             let effects = show(panel, by: .intoObject)
-            return effects + (ref.map { list.select($0) ? [] : open($0) } ?? [])
+            guard let ref else { return effects }
+            let isListed = list.select(ref)
+            return isListed ? effects : effects + open(ref)
         case .reveal(let ref):
             self[ref.panel].opened = nil
             self[ref.panel].filter = ""
@@ -81,9 +83,9 @@ extension ConsoleState {
         case .copy(let text): return [.copy(text)]
         case .edit(let text, let isJSON): return [.edit(text, isJSON: isJSON)]
         case .mute(let change):
-            var all = preferences.mutes ?? [:]
-            change(&all[brokerName, default: Mutes()])
-            preferences.mutes = all
+            var mutesByBroker = preferences.mutes ?? [:]
+            change(&mutesByBroker[brokerName, default: Mutes()])
+            preferences.mutes = mutesByBroker
             updateRows()
         case .addContext(let label): know(settings.contexts + [label])
         }

@@ -92,10 +92,11 @@ extension ConsoleState {
     private var isCalm: Bool {
         let isIdle = now - max(inputAt, statusAt) > Self.settlingTime && dialog == nil && opening == nil
         let isLive = monitor.status == .live && !monitor.isPaused && past.shownTime == nil && playback == nil
-        return isIdle && isLive && ![.messages, .contexts, .events].contains(panel)
-            && monitor.cluster.nodes.allSatisfy(\.isServing)
-            && !hasWork && writeGuard.lock.openFor(at: now) == nil
-            && bell?.hasWaiting != true
+        guard isIdle, isLive else { return false }
+        if [.messages, .contexts, .events].contains(panel) { return false }
+        guard monitor.cluster.nodes.allSatisfy(\.isServing), !hasWork else { return false }
+        let isUnlockRunningOut = writeGuard.lock.openFor(at: now) != nil
+        return !isUnlockRunningOut && bell?.hasWaiting != true
     }
 
     /// Whether background work is running or a change's unknown result is being checked. Used even while another broker
@@ -180,18 +181,18 @@ extension ConsoleState {
     private mutating func performed(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>) -> [Effect] {
         watch(mutation, after: result)
         log(mutation, result)
-        if case .success(let made) = result { tour?.observe(mutation, made, by: lastAction, at: now) }
+        if case .success(let outcome) = result { tour?.observe(mutation, outcome, by: lastAction, at: now) }
         if bulkRun?.sent == mutation {
             let effects = mutation.job == nil ? [] : apply(mutation.didEnd(self, result))
             bulkRun?.record(result)
-            if let done = bulkRun?.completedUndo { undoable.removeAll(where: done.settles) }
+            if let undo = bulkRun?.completedUndo { undoable.removeAll(where: undo.settles) }
             return effects + nextOfBulk()
         }
         status = .finished(mutation, result)
         let effects = apply(mutation.didEnd(self, result))
         finishForm(of: mutation, result)
-        guard case .success(let made) = result else { return effects }
-        if case .moved(let tally, _) = made { conclude(mutation.ended(with: tally)) } else { conclude(mutation) }
+        guard case .success(let outcome) = result else { return effects }
+        if case .moved(let tally, _) = outcome { conclude(mutation.ended(with: tally)) } else { conclude(mutation) }
         return effects + [.monitor(.refresh)]
     }
 

@@ -17,7 +17,9 @@ package struct Welcome: Sendable {
         addresses = readyLine.split(separator: " ").compactMap { listener in
             let parts = listener.split { $0 == "=" || $0 == "," }
             guard parts.count > 1, let scheme = schemes[String(parts[0])] else { return nil }
-            return "\(scheme)://\(parts[1])" + (parts.count > 2 ? " (node 1 of \(parts.count - 1))" : "")
+            // The listener's name is followed by one address for each node.
+            let nodeCount = parts.count - 1
+            return "\(scheme)://\(parts[1])" + (nodeCount > 1 ? " (node 1 of \(nodeCount))" : "")
         }
         login = user ?? "guest, password guest" + (keepsUsers ? " unless changed" : "")
     }

@@ -7,10 +7,10 @@ extension ConsoleState {
     /// The indices of the columns that the user has chosen, always including the name column; nil if the user has made
     /// no choice.
     func chosenColumns(of panel: PanelID) -> [Int]? {
-        guard let saved = preferences.columns[panel.name], let listing = panel.listing else { return nil }
+        guard let savedNames = preferences.columns[panel.name], let listing = panel.listing else { return nil }
         let columns = listing.columns
-        let chosen = saved.compactMap(listing.column(savedAs:)).uniqued()
-        return columns.indices.filter { columns[$0].isName && !chosen.contains($0) } + chosen
+        let chosenIndices = savedNames.compactMap(listing.column(savedAs:)).uniqued()
+        return columns.indices.filter { columns[$0].isName && !chosenIndices.contains($0) } + chosenIndices
     }
 
     mutating func choose(_ theme: Theme) {
@@ -23,9 +23,9 @@ extension ConsoleState {
     mutating func restore(_ saved: Preferences) -> [Effect] {
         preferences = saved
         if !settings.themes.isFirstRequested,
-            let found = settings.themes.themes.first(where: { $0.name == saved.theme })
+            let savedTheme = settings.themes.themes.first(where: { $0.name == saved.theme })
         {
-            theme = found
+            theme = savedTheme
         }
         updateProblems()
         var effects: [Effect] = []

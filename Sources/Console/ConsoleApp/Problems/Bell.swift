@@ -29,7 +29,13 @@ struct Bell: Sendable {
         /// The problems that were already reported, or that existed before the console connected.
         var known: [Problem.Key: (severity: Problem.Severity, seenAt: Duration)] = [:]
 
-        var waiting: [Verdict.Line] { present.filter { known[$0.problem.key]?.severity ?? .info < $0.severity } }
+        /// The present problems that are new, or more severe than when they were reported.
+        var waiting: [Verdict.Line] {
+            present.filter { line in
+                let knownSeverity = known[line.problem.key]?.severity ?? .info
+                return line.severity > knownSeverity
+            }
+        }
     }
 
     static let memory: Duration = .seconds(5 * 60)
@@ -90,9 +96,11 @@ struct Bell: Sendable {
 
     /// Returns the problems to report now, the worst first. `refresh` is the time between two samples.
     mutating func removeDue(at now: Duration, refresh: Duration) -> [Call] {
-        guard let (first, last) = appeared, now - last > refresh + .seconds(1) || now - first >= Self.maxWait,
-            calledAt.map({ now - $0 >= Self.minGap }) ?? true
-        else { return [] }
+        guard let (firstAppearedAt, lastAppearedAt) = appeared else { return [] }
+        let hasSettled = now - lastAppearedAt > refresh + .seconds(1)
+        let hasWaitedTooLong = now - firstAppearedAt >= Self.maxWait
+        guard hasSettled || hasWaitedTooLong else { return [] }
+        if let calledAt, now - calledAt < Self.minGap { return [] }
         let calls = sources.sorted { $0.key ?? "" < $1.key ?? "" }.flatMap { context, source in
             source.waiting.map { Call(context: context, line: $0) }
         }
@@ -110,30 +118,33 @@ extension ConsoleState {
     /// Looks for new problems, and notifies the user of those that are due.
     mutating func ringBell() -> [Effect] {
         guard var bell = bell.take() else { return [] }
-        look(&bell)
-        let due = bell.removeDue(at: now, refresh: liveMonitor.overview.interval)
-        let notice = Notice(due, on: contextName)
-        if let first = due.first, let notice {
-            let text = first.context == nil ? String(notice.summary.trimmingPrefix(contextName + ": ")) : notice.summary
-            bell.line = (first, StatusMessage(outcome: .failed, text: text), false)
+        observeProblems(&bell)
+        let dueCalls = bell.removeDue(at: now, refresh: liveMonitor.overview.interval)
+        let notice = Notice(dueCalls, on: contextName)
+        if let worstCall = dueCalls.first, let notice {
+            let text =
+                worstCall.context == nil ? String(notice.summary.trimmingPrefix(contextName + ": ")) : notice.summary
+            bell.line = (call: worstCall, status: StatusMessage(outcome: .failed, text: text), wasShown: false)
         }
         showLine(&bell)
         self.bell = bell
         return notice.map { [.notify($0)] } ?? []
     }
 
-    private func look(_ bell: inout Bell) {
+    private func observeProblems(_ bell: inout Bell) {
         let live = liveMonitor
-        if bell.seen.revision != live.problems.revision, live.nodes.sampledAt != nil || live.nodes.error != nil {
+        let hasNodesAnswer = live.nodes.sampledAt != nil || live.nodes.error != nil
+        if bell.seen.revision != live.problems.revision, hasNodesAnswer {
             bell.seen.revision = live.problems.revision
-            bell.observe(
-                muting(of: live).verdict(live.problems, vhost: pageRequest.vhost).alarms, on: nil,
-                at: now)
+            let alarms = muting(of: live).verdict(live.problems, vhost: pageRequest.vhost).alarms
+            // A nil context stands for the broker on the screen.
+            bell.observe(alarms, on: nil, at: now)
         }
         guard let since = contextList.polledSince else { return bell.forgetContexts() }
         guard bell.seen.answers != contextList.lines.map(\.answeredAt) else { return }
         bell.seen.answers = contextList.lines.map(\.answeredAt)
-        for line in contextList.lines where !line.isShown && line.answeredAt.map({ $0 >= since }) == true {
+        for line in contextList.lines where !line.isShown {
+            guard let answeredAt = line.answeredAt, answeredAt >= since else { continue }
             bell.observe(line.problems, on: line.label.name, at: now)
         }
     }

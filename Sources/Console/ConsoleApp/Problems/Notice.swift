@@ -20,14 +20,14 @@ struct Notice: Hashable, Sendable {
     /// The worst problem, and how many more there are.
     var summary: String { lines[0] + (count > 1 ? " (and \((count - 1).grouped) more)" : "") }
 
-    /// Nil without problems. `shown` names the context on the screen.
-    init?(_ problems: [Bell.Call], on shown: String) {
+    /// Nil without problems. `currentContext` names the context on the screen.
+    init?(_ problems: [Bell.Call], on currentContext: String) {
         guard !problems.isEmpty else { return nil }
-        contexts = Set(problems.map { $0.context ?? shown }).sorted()
+        contexts = Set(problems.map { $0.context ?? currentContext }).sorted()
         count = problems.count
         lines = problems.prefix(Self.maxLines).map {
             let text = $0.line.problems.prefix(2).map(\.sentence).joined(separator: " ")
-            return String("\($0.context ?? shown): \(text)".visible.unicodeScalars.prefix(Self.maxLineLength))
+            return String("\($0.context ?? currentContext): \(text)".visible.unicodeScalars.prefix(Self.maxLineLength))
         }
     }
 
@@ -37,6 +37,7 @@ struct Notice: Hashable, Sendable {
         guard !notify.command.isEmpty else { return nil }
         let rest = count > lines.count ? ["and \((count - lines.count).grouped) more"] : []
         var command = UserCommand(words: notify.command, limit: notify.timeout, isOutputKept: false)
+        // A nil value removes the variable from the command's environment.
         for name in notify.secretVariables { command.variables.updateValue(nil, forKey: name) }
         command.input = (lines + rest).joined(separator: "\n") + "\n"
         command.variables["WARREN_SUMMARY"] = summary

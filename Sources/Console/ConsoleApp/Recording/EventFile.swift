@@ -21,9 +21,9 @@ struct EventFile: Sendable {
     /// The newest events of a broker. Lines that cannot be decoded, such as one truncated by a crash, are skipped.
     func load(of broker: String) throws -> [LoggedEvent] {
         let files = [older, file].filter { FileManager.default.fileExists(atPath: $0.path(percentEncoded: false)) }
-        return try files.flatMap { try Data(contentsOf: $0).split(separator: UInt8(ascii: "\n")) }
-            .compactMap { try? JSONDecoder().decode(Line.self, from: $0) }.filter { $0.broker == broker }
-            .suffix(EventHistory.maxEvents).map(\.event)
+        let rawLines = try files.flatMap { try Data(contentsOf: $0).split(separator: UInt8(ascii: "\n")) }
+        let lines = rawLines.compactMap { try? JSONDecoder().decode(Line.self, from: $0) }
+        return lines.filter { $0.broker == broker }.suffix(EventHistory.maxEvents).map(\.event)
     }
 
     func append(_ events: [LoggedEvent], of broker: String) throws {

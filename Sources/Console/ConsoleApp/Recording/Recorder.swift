@@ -17,12 +17,13 @@ struct Recorder {
     ///
     /// - Throws: If a file cannot be written. That file is not used again, so each failure is thrown only once.
     mutating func save(_ state: inout ConsoleState, isLast: Bool = false) throws {
-        let news = state.eventHistory.takeUnsaved()
+        let newEvents = state.eventHistory.takeUnsaved()
         if isLast { state.past.close() }
         defer { if isLast { writer?.close() } }
-        try writer?.add(state.past, news, of: state.brokerName)
-        guard !news.isEmpty, let file = events.take() else { return }
-        try file.append(news, of: state.brokerName)
+        try writer?.add(state.past, newEvents, of: state.brokerName)
+        // The file is taken here and put back only if the write succeeds.
+        guard !newEvents.isEmpty, let file = events.take() else { return }
+        try file.append(newEvents, of: state.brokerName)
         events = file
     }
 }

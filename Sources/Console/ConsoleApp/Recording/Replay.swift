@@ -30,12 +30,12 @@ extension ConsoleState {
         settings.label = "replay"
         settings.notify = nil
         var past = recording.past
-        let first = past.show(0, from: nil)
-        settings.queues = first.wantedQueues
-        self.init(settings: settings, monitor: first, size: size)
+        let firstState = past.show(0, from: nil)
+        settings.queues = firstState.wantedQueues
+        self.init(settings: settings, monitor: firstState, size: size)
         self.past = past
         now = .zero
-        playback = Playback(position: first.time)
+        playback = Playback(position: firstState.time)
         eventHistory.restore(recording.events)
         updateRows()
         status = .note(

@@ -25,8 +25,8 @@ struct ThemeFile {
         guard let root = file.root else {
             throw FileError(file: file.name, line: 1, reason: "the file is empty; 'styles' is required")
         }
-        let top = try file.fields(of: root, at: nil, allowed: ["styles", "name"])
-        guard let stylesNode = top["styles"] else { throw file.error(root, "styles", "the styles are missing") }
+        let rootFields = try file.fields(of: root, at: nil, allowed: ["styles", "name"])
+        guard let stylesNode = rootFields["styles"] else { throw file.error(root, "styles", "the styles are missing") }
         let styles = try file.fields(of: stylesNode, at: "styles", allowed: ThemeRole.allCases.map(\.rawValue))
         var looks: [ThemeRole: Theme.Look] = [:]
         for role in ThemeRole.allCases {
@@ -48,22 +48,23 @@ struct ThemeFile {
     private func look(
         _ node: Node, at path: String, background: ThemeColor?
     ) throws(FileError) -> Theme.Look {
-        let given = try file.fields(of: node, at: path, allowed: ["fg", "bg", "bold", "underline", "faint", "reverse"])
-        guard let foreground = given["fg"] else { throw file.error(node, path + ".fg", "the colour is missing") }
-        let behind: ThemeColor
-        if let own = given["bg"] {
-            behind = try color(own, at: path + ".bg")
+        let fields = try file.fields(
+            of: node, at: path, allowed: ["fg", "bg", "bold", "underline", "faint", "reverse"])
+        guard let foreground = fields["fg"] else { throw file.error(node, path + ".fg", "the colour is missing") }
+        let backgroundColor: ThemeColor
+        if let backgroundNode = fields["bg"] {
+            backgroundColor = try color(backgroundNode, at: path + ".bg")
         } else if let background {
-            behind = background
+            backgroundColor = background
         } else {
             throw file.error(node, path + ".bg", "'text' requires a background")
         }
         var result = Theme.Look(
-            foreground: try color(foreground, at: path + ".fg"), background: behind,
-            isBold: try file.flag(given["bold"], at: path + ".bold"),
-            isUnderlined: try file.flag(given["underline"], at: path + ".underline"))
-        result.isFaint = try file.flag(given["faint"], at: path + ".faint")
-        result.isReversed = try file.flag(given["reverse"], at: path + ".reverse")
+            foreground: try color(foreground, at: path + ".fg"), background: backgroundColor,
+            isBold: try file.flag(fields["bold"], at: path + ".bold"),
+            isUnderlined: try file.flag(fields["underline"], at: path + ".underline"))
+        result.isFaint = try file.flag(fields["faint"], at: path + ".faint")
+        result.isReversed = try file.flag(fields["reverse"], at: path + ".reverse")
         return result
     }
 

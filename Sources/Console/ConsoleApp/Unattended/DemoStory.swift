@@ -68,9 +68,9 @@ package struct DemoStory {
 
     private func diagnose() async throws {
         try await console.wait { state in
-            let troubled = state.verdict.alarms.flatMap(\.problems).map(\.subject.id)
+            let troubledObjects = state.verdict.alarms.flatMap(\.problems).map(\.subject.id)
             let isReady = state.now >= Self.timeBeforeOverview && state.monitor.isComplete(for: state.panel.resources)
-            return isReady && [Tour.stuck, Tour.full].allSatisfy(troubled.contains)
+            return isReady && [Tour.stuck, Tour.full].allSatisfy(troubledObjects.contains)
         }
         say(console.screen)
         say("✓ \(Tour.stuck.name) and \(Tour.full.name) need attention")
@@ -90,8 +90,9 @@ package struct DemoStory {
         try await watchTimeline(for: Self.timeBeforeCrash)
         _ = try await console.carryOut(console.plan(.inject(.node(node, .crash)), by: .faultMenu))
         try await console.wait { state in
-            let replicated = state.monitor.clusterLog.queues.filter { $0.members.count > 1 }
-            return state.monitor.deadNode == node && replicated.allSatisfy { $0.leader != nil && $0.leader != node }
+            let replicatedQueues = state.monitor.clusterLog.queues.filter { $0.members.count > 1 }
+            return state.monitor.deadNode == node
+                && replicatedQueues.allSatisfy { $0.leader != nil && $0.leader != node }
         }
         try await watchTimeline(for: Self.timeAfterCrash)
         say(console.screen)

@@ -150,10 +150,10 @@ package final class UnattendedConsole {
 
     /// The open panel as text, without keys and selection.
     var screen: String {
-        var shown = state
-        shown.isSnapshot = true
-        shown.status = nil
-        return shown.render().text.split(separator: "\n").joined(separator: "\n")
+        var snapshotState = state
+        snapshotState.isSnapshot = true
+        snapshotState.status = nil
+        return snapshotState.render().text.split(separator: "\n").joined(separator: "\n")
     }
 
     /// - Throws: The endpoint's error if it refuses the user or never answers, and `timedOut` after ``patience``.

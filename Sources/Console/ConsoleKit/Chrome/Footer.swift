@@ -21,29 +21,36 @@ package struct Footer {
     }
 
     /// The width of a hint, including the gap after it.
-    private static func width(_ hint: KeyHint) -> Int { TextWidth.of(hint.key) + TextWidth.of(hint.label) + 3 }
+    private static func width(_ hint: KeyHint) -> Int { textWidth(hint) + gap }
+
+    /// The width of a hint's key and label, with the space between them.
+    private static func textWidth(_ hint: KeyHint) -> Int { TextWidth.of(hint.key) + 1 + TextWidth.of(hint.label) }
+
+    /// The number of blank columns between two hints.
+    private static let gap = 2
 
     /// Each hint with the column where it begins.
-    private var placed: [(hint: KeyHint, column: Int)] {
-        var placed: [(hint: KeyHint, column: Int)] = []
-        for (hints, start) in [(left, 1), (right, right.reduce(width + 1) { $0 - Self.width($1) })] {
+    private var placedHints: [(hint: KeyHint, column: Int)] {
+        var placedHints: [(hint: KeyHint, column: Int)] = []
+        let rightStart = right.reduce(width + 1) { $0 - Self.width($1) }
+        for (hints, start) in [(left, 1), (right, rightStart)] {
             var pen = start
             for hint in hints {
-                placed.append((hint, pen))
+                placedHints.append((hint, pen))
                 pen += Self.width(hint)
             }
         }
-        return placed
+        return placedHints
     }
 
     /// The key of the hint at a clicked column; nil between two hints, and on a hint for several keys such as `↑↓`.
     package func key(at column: Int) -> Key? {
-        placed.first { ($0.column..<$0.column + Self.width($0.hint) - 2).contains(column) }
-            .flatMap { Key(shortName: $0.hint.key) }
+        let clickedHint = placedHints.first { ($0.column..<$0.column + Self.textWidth($0.hint)).contains(column) }?.hint
+        return clickedHint.flatMap { Key(shortName: $0.key) }
     }
 
     package func draw(row: Int, _ canvas: inout Canvas) {
-        for (hint, column) in placed {
+        for (hint, column) in placedHints {
             canvas.put(hint.key, .key, column: column, row: row)
             canvas.put(hint.label, .text, column: column + TextWidth.of(hint.key) + 1, row: row)
         }

@@ -18,8 +18,11 @@ package struct Footnote {
     private var indent: Int { sign == nil ? 1 : 3 }
 
     private func lines(on size: Size) -> [String] {
-        let width = size.columns - indent - 1 - (hint.map { TextWidth.of($0) + 2 } ?? 0)
-        let limit = ChromeLayout(size).activity == nil ? 2 : 3
+        let hintWidth = hint.map { TextWidth.of($0) + 2 } ?? 0
+        let width = size.columns - indent - 1 - hintWidth
+        let isShortScreen = ChromeLayout(size).activity == nil
+        let limit = isShortScreen ? 2 : 3
+        // Ask for one more line, to find out whether the text must be truncated.
         let lines = TextWidth.wrap(text, width, limit: limit + 1)
         guard lines.count > limit else { return lines }
         return lines.prefix(limit - 1) + [TextWidth.cutEnd(lines[limit - 1] + " …", width)]

@@ -45,11 +45,12 @@ package struct Header {
         for (place, piece) in left.enumerated() {
             let remainingWidth = leftWidth + 1 - pen
             // Only the first piece is cut; other pieces without room are left out.
-            guard place == 0 || TextWidth.of(piece.text) <= remainingWidth, remainingWidth > 0 else { break }
-            var cut = piece
-            cut.text = TextWidth.cutMiddle(
-                piece.text, place == 0 && nameRoom >= minNameWidth ? nameRoom : remainingWidth)
-            pen += cut.draw(column: pen, row: row, &canvas) + gap
+            let isName = place == 0
+            guard remainingWidth > 0, isName || TextWidth.of(piece.text) <= remainingWidth else { break }
+            let maxWidth = isName && nameRoom >= minNameWidth ? nameRoom : remainingWidth
+            var fittedPiece = piece
+            fittedPiece.text = TextWidth.cutMiddle(piece.text, maxWidth)
+            pen += fittedPiece.draw(column: pen, row: row, &canvas) + gap
         }
     }
 }

@@ -71,11 +71,11 @@ package struct CommandPrompt: Hashable, Sendable {
         guard let first = options.first else { return }
         recall = nil
         // Complete as a shell does: take a unique match, else extend to the common prefix, else start cycling.
-        let common = options.dropFirst().reduce(first) { $0.commonPrefix(with: $1) }
+        let sharedPrefix = options.dropFirst().reduce(first) { $0.commonPrefix(with: $1) }
         if options.count == 1 {
             field = TextField(text: candidates.takesArgument(first) ? first + " " : first)
-        } else if common.count > field.text.count {
-            field = TextField(text: common)
+        } else if sharedPrefix.count > field.text.count {
+            field = TextField(text: sharedPrefix)
         } else {
             let place = step > 0 ? 0 : options.count - 1
             cycle = Cycle(options: options, place: place)
@@ -85,6 +85,7 @@ package struct CommandPrompt: Hashable, Sendable {
 
     private mutating func recall(step: Int) {
         cycle = nil
+        // The index after the newest line of the history stands for the user's draft.
         let current = recall ?? Recall(place: history.count, draft: field.text)
         let place = current.place + step
         guard place >= 0, place <= history.count else { return }

@@ -39,21 +39,23 @@ package enum DialogLine {
     /// focused one. Fields and buttons are kept, and so is the first sentence, which says what will be lost.
     fileprivate static func fit(_ lines: [DialogLine], rows: Int) -> [DialogLine] {
         var lines = lines
-        let keptTexts = 3
+        let minTextLines = 3
         while lines.count > rows {
-            if let blank = lines.firstIndex(where: { if case .empty = $0 { true } else { false } }) {
+            if let blank = lines.firstIndex(where: \.isBlank) {
                 lines.remove(at: blank)
                 continue
             }
-            let texts = lines.indices.filter { lines[$0].isText }
-            if texts.count > keptTexts, let last = texts.last {
-                lines.remove(at: last)
+            let textIndices = lines.indices.filter { lines[$0].isText }
+            if textIndices.count > minTextLines, let lastText = textIndices.last {
+                lines.remove(at: lastText)
                 continue
             }
-            guard let focus = lines.firstIndex(where: { if case .choice(_, _, true, _) = $0 { true } else { false } })
-            else { return texts.isEmpty ? around(lines, rows: rows) : fit(removing: texts, from: lines, rows: rows) }
-            let others = lines.indices.filter { $0 != focus && lines[$0].isChoice }
-            guard let farthest = others.max(by: { abs($0 - focus) < abs($1 - focus) }) else { break }
+            guard let focus = lines.firstIndex(where: \.isFocusedChoice) else {
+                return textIndices.isEmpty
+                    ? around(lines, rows: rows) : fit(removing: textIndices, from: lines, rows: rows)
+            }
+            let otherChoices = lines.indices.filter { $0 != focus && lines[$0].isChoice }
+            guard let farthest = otherChoices.max(by: { abs($0 - focus) < abs($1 - focus) }) else { break }
             lines.remove(at: farthest)
         }
         return lines
@@ -62,7 +64,8 @@ package enum DialogLine {
     /// The `rows` lines around the focused field, or the last lines if no field has the focus.
     private static func around(_ lines: [DialogLine], rows: Int) -> [DialogLine] {
         let focus = lines.firstIndex { if case .field(_, _, isFocused: true, _) = $0 { true } else { false } }
-        let first = focus.map { max(0, min($0 - rows / 2, lines.count - rows)) } ?? lines.count - rows
+        let lastStart = lines.count - rows
+        let first = focus.map { max(0, min($0 - rows / 2, lastStart)) } ?? lastStart
         return Array(lines.dropFirst(first).prefix(rows))
     }
 
@@ -70,10 +73,11 @@ package enum DialogLine {
     /// removed first.
     private static func fit(removing texts: [Int], from lines: [DialogLine], rows: Int) -> [DialogLine] {
         var lines = lines
-        for place in [1, 2, 0] where lines.count > rows && texts.indices.contains(place) {
+        let removalOrder = [1, 2, 0]
+        for place in removalOrder where lines.count > rows && texts.indices.contains(place) {
             lines[texts[place]] = .empty
         }
-        return lines.filter { if case .empty = $0 { lines.count <= rows } else { true } }
+        return lines.count <= rows ? lines : lines.filter { !$0.isBlank }
     }
 
     fileprivate var width: Int {
@@ -111,6 +115,7 @@ package enum DialogLine {
             let style = Self.role(ofChoiceFocused: isFocused, isGrey: isGrey)
             canvas.put(text, style, column: area.column + 1 + indent, row: row, on: isFocused ? nil : .dialog)
         case .buttons(let buttons):
+            // The brackets and their spaces add four columns to a label, and buttons are two columns apart.
             let width = buttons.reduce(-2) { $0 + TextWidth.of($1.0) + 4 + 2 }
             var pen = area.column + max(0, area.columns - width)
             for (label, isFocused, isEnabled) in buttons {
@@ -128,6 +133,8 @@ package enum DialogLine {
     }
 
     fileprivate var isText: Bool { if case .text = self { true } else { false } }
+    private var isBlank: Bool { if case .empty = self { true } else { false } }
+    private var isFocusedChoice: Bool { if case .choice(_, _, isFocused: true, _) = self { true } else { false } }
 
     /// Whether it is a choice, or a part of one.
     fileprivate var isChoice: Bool {
@@ -168,24 +175,24 @@ extension Canvas {
             column: (size.columns - innerWidth - 4) / 2, row: max(1, (size.rows - height) / 2), columns: innerWidth + 4,
             rows: height)
         putBox(title, in: area, badge: badge)
-        var shown = DialogLine.fit(lines, rows: height - 2)
-        let texts = lines.filter(\.isText)
-        let textSlots = shown.indices.filter { shown[$0].isText }
+        var visibleLines = DialogLine.fit(lines, rows: height - 2)
+        let textLines = lines.filter(\.isText)
+        let textSlots = visibleLines.indices.filter { visibleLines[$0].isText }
         // If some text did not fit, say so on the bottom border, and show the requested page of the text.
-        if texts.count > textSlots.count {
-            let hidden = texts.count - textSlots.count
-            var text = " \(hidden) more \(hidden == 1 ? "line" : "lines") "
+        if textLines.count > textSlots.count {
+            let hiddenCount = textLines.count - textSlots.count
+            var note = " \(hiddenCount) more \(hiddenCount == 1 ? "line" : "lines") "
             if let page, !textSlots.isEmpty {
-                let pages = (texts.count + textSlots.count - 1) / textSlots.count
-                let number = (page % pages + pages) % pages
-                text = number == 0 ? " \(hidden) more: pgdn " : " page \(number + 1) of \(pages) "
-                for (place, line) in zip(textSlots, (number * textSlots.count)...) where number > 0 {
-                    shown[place] = line < texts.count ? texts[line] : .empty
+                let pageCount = (textLines.count + textSlots.count - 1) / textSlots.count
+                let pageIndex = (page % pageCount + pageCount) % pageCount
+                note = pageIndex == 0 ? " \(hiddenCount) more: pgdn " : " page \(pageIndex + 1) of \(pageCount) "
+                for (place, line) in zip(textSlots, (pageIndex * textSlots.count)...) where pageIndex > 0 {
+                    visibleLines[place] = line < textLines.count ? textLines[line] : .empty
                 }
             }
-            put(text, .warning, column: area.column + 2, row: area.endRow - 1, on: .dialog)
+            put(note, .warning, column: area.column + 2, row: area.endRow - 1, on: .dialog)
         }
-        for (place, line) in shown.enumerated() {
+        for (place, line) in visibleLines.enumerated() {
             line.draw(in: Rect(column: area.column + 2, row: area.row + 1 + place, columns: innerWidth, rows: 1), &self)
         }
     }

@@ -39,15 +39,15 @@ package struct Canvas {
     /// stands out on a terminal without colours. Returns the number of columns written.
     @discardableResult
     package mutating func putBadge(_ text: String, _ role: ThemeRole, column: Int, row: Int) -> Int {
-        let plain = style(role)
+        let roleStyle = style(role)
         // The colour of the terminal's default background is unknown, so in that case use reverse video instead of
         // swapping the colours here.
-        let swapped =
-            plain.background == .default
-            ? Style(foreground: plain.foreground, attributes: [.bold, .reverse])
-            : Style(foreground: plain.background, background: plain.foreground, attributes: .bold)
+        let badgeStyle =
+            roleStyle.background == .default
+            ? Style(foreground: roleStyle.foreground, attributes: [.bold, .reverse])
+            : Style(foreground: roleStyle.background, background: roleStyle.foreground, attributes: .bold)
         var width = 0
-        draw { width = $0.put(text, column: column, row: row, style: swapped) }
+        draw { width = $0.put(text, column: column, row: row, style: badgeStyle) }
         return width
     }
 
@@ -73,8 +73,8 @@ package struct Canvas {
     package func style(_ role: ThemeRole, on background: ThemeRole? = nil) -> Style {
         let style = theme.style(role)
         guard let background else { return style }
-        let behind = theme.style(background)
-        return style.on(behind.background).adding(behind.attributes.intersection(.reverse))
+        let backgroundStyle = theme.style(background)
+        return style.on(backgroundStyle.background).adding(backgroundStyle.attributes.intersection(.reverse))
     }
 }
 

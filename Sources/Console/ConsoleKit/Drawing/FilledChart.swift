@@ -31,17 +31,19 @@ package struct FilledChart {
     /// Fills an area with the last values that fit.
     package func draw(in area: Rect, on background: ThemeRole? = nil, _ canvas: inout Canvas) {
         guard area.rows > 0, area.columns > 0 else { return }
-        let filled = canvas.style(role, on: background)
-        let base = canvas.style(.border, on: background)
+        let barStyle = canvas.style(role, on: background)
+        let baselineStyle = canvas.style(.border, on: background)
         canvas.draw { frame in
             for (place, value) in values.reversed().prefix(area.columns).enumerated() {
                 let column = area.endColumn - 1 - place
+                // Heights are counted in eighths of a cell.
                 let height = height(of: value, steps: area.rows * 8)
                 for level in 0..<area.rows {
-                    let sign = Self.levels[min(max((height ?? 0) - level * 8, 0), 8)]
-                    frame.put(sign: sign, column: column, row: area.endRow - 1 - level, style: filled)
+                    let eighthsInCell = min(max((height ?? 0) - level * 8, 0), 8)
+                    let sign = Self.levels[eighthsInCell]
+                    frame.put(sign: sign, column: column, row: area.endRow - 1 - level, style: barStyle)
                 }
-                if height == 0 { frame.put(sign: "▁", column: column, row: area.endRow - 1, style: base) }
+                if height == 0 { frame.put(sign: "▁", column: column, row: area.endRow - 1, style: baselineStyle) }
             }
         }
     }

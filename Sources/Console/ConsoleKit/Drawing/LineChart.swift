@@ -22,26 +22,32 @@ package struct LineChart {
     /// Each line has two values per column, the newest last. With `fromZero`, as for rates, the scale starts at 0.
     /// Otherwise, as for a backlog, it covers the range of the values, but at least `minRange`.
     package init(_ lines: [(values: [Double?], role: ThemeRole)], fromZero: Bool, minRange: Double = 1) {
-        self.lines = lines.map { ($0.values.map { $0.flatMap { $0.isFinite ? min(max($0, 0), 1e15) : nil } }, $0.role) }
-        let known = self.lines.map { $0.values.compactMap { $0 } }
-        let low = fromZero ? 0 : (known.joined().min() ?? 0).rounded(.down)
-        let high = known.map { Self.peakWithoutOldSpike(of: $0, above: low) }.max() ?? 0
+        func drawable(_ value: Double?) -> Double? {
+            guard let value, value.isFinite else { return nil }
+            return min(max(value, 0), 1e15)
+        }
+        self.lines = lines.map { ($0.values.map(drawable), $0.role) }
+        let valuesByLine = self.lines.map { $0.values.compactMap { $0 } }
+        let low = fromZero ? 0 : (valuesByLine.joined().min() ?? 0).rounded(.down)
+        let high = valuesByLine.map { Self.peakWithoutOldSpike(of: $0, above: low) }.max() ?? 0
         let top = fromZero ? FilledChart.roundTop(of: [high]) : max(low + minRange, high.rounded(.up))
         scale = low...top
-        cutsSpike = known.joined().contains { $0 > top }
+        cutsSpike = valuesByLine.joined().contains { $0 > top }
     }
 
     /// The highest value, ignoring a single short spike in the past that would flatten the rest of the chart.
     private static func peakWithoutOldSpike(of values: [Double], above base: Double) -> Double {
         guard let peak = values.max() else { return 0 }
         let maxSpikeLength = max(1, values.count / spikeShare)
-        let usual = values.sorted()[max(0, values.count - maxSpikeLength - 1)]
-        let threshold = base + (usual - base) * spikeFactor
-        let spike = values.indices.filter { values[$0] > threshold }
-        guard usual > base, let first = spike.first, let last = spike.last else { return peak }
-        let isSingle = last - first < maxSpikeLength
-        let isOld = last < values.count - maxSpikeLength
-        return isSingle && isOld ? min(peak, base + (usual - base) * headroom) : peak
+        let usualPeak = values.sorted()[max(0, values.count - maxSpikeLength - 1)]
+        let threshold = base + (usualPeak - base) * spikeFactor
+        let spikeIndices = values.indices.filter { values[$0] > threshold }
+        guard usualPeak > base, let spikeStart = spikeIndices.first, let spikeEnd = spikeIndices.last else {
+            return peak
+        }
+        let isSingle = spikeEnd - spikeStart < maxSpikeLength
+        let isOld = spikeEnd < values.count - maxSpikeLength
+        return isSingle && isOld ? min(peak, base + (usualPeak - base) * headroom) : peak
     }
 
     /// Draws the lines. A cell that several lines pass through gets the colour of the first of them.
@@ -49,10 +55,11 @@ package struct LineChart {
         guard area.rows > 0, area.columns > 0 else { return }
         var cells = [(dots: UInt32, line: Int)](repeating: (0, 0), count: area.columns * area.rows)
         let bottom = area.rows * 4 - 1
+        let dotColumns = area.columns * 2
         for (number, line) in lines.enumerated().reversed() {
             var previousY: Int?
-            for (x, value) in zip(max(0, area.columns * 2 - line.values.count)..., line.values.suffix(area.columns * 2))
-            {
+            let firstX = max(0, dotColumns - line.values.count)
+            for (x, value) in zip(firstX..., line.values.suffix(dotColumns)) {
                 let share = value.map { min(($0 - scale.lowerBound) / (scale.upperBound - scale.lowerBound), 1) }
                 let y = share.map { bottom - Int(($0 * Double(bottom)).rounded()) }
                 defer { previousY = y }
@@ -94,8 +101,8 @@ extension Canvas {
 extension [Double?] {
     /// The difference between the highest and the lowest value.
     var range: Double {
-        let known = compactMap { $0 }
-        return (known.max() ?? 0) - (known.min() ?? 0)
+        let numbers = compactMap { $0 }
+        return (numbers.max() ?? 0) - (numbers.min() ?? 0)
     }
 
     var isConstant: Bool { range < 1e-6 }

@@ -3,13 +3,14 @@
 package enum Meter {
     /// The bar of a share, 0 to 1, in exactly `width` columns. Only a share of 1 or more fills the bar.
     package static func text(_ share: Double, width: Int) -> String {
-        let filled = filledPart(share, width: width)
-        return filled + String(repeating: "·", count: max(0, width - filled.count))
+        let bar = filledPart(share, width: width)
+        return bar + String(repeating: "·", count: max(0, width - bar.count))
     }
 
     fileprivate static func filledPart(_ share: Double, width: Int) -> String {
         guard share > 0, width > 0 else { return "" }
-        let halves = share >= 1 ? width * 2 : min(Int((share * Double(width * 2)).rounded()), width * 2 - 1)
+        let maxHalves = width * 2
+        let halves = share >= 1 ? maxHalves : min(Int((share * Double(maxHalves)).rounded()), maxHalves - 1)
         return String(repeating: "■", count: halves / 2) + String(repeating: "▪", count: halves % 2)
     }
 }

@@ -46,42 +46,46 @@ package struct Plot {
         guard area.rows > 0 else { return }
         var pen = area.column
         for line in lines {
-            let name = (lines.count > 1 && area.columns >= 30 ? "● " : "") + line.name
-            guard pen == area.column || pen + TextWidth.of(name + unit.figure(line.latest)) < area.endColumn else {
-                break
-            }
-            pen =
-                canvas.put(
-                    [(name, line.role), (unit.figure(line.latest), .text)], column: pen, row: area.row,
-                    end: area.endColumn, gap: 1) + 1
+            let hasColorDot = lines.count > 1 && area.columns >= 30
+            let name = (hasColorDot ? "● " : "") + line.name
+            let figure = unit.figure(line.latest)
+            let isFirst = pen == area.column
+            guard isFirst || pen + TextWidth.of(name + figure) < area.endColumn else { break }
+            let phrases: [Phrase] = [(name, line.role), (figure, .text)]
+            pen = canvas.put(phrases, column: pen, row: area.row, end: area.endColumn, gap: 1) + 1
         }
+        // Only the first phrase is ever truncated. Make it an empty one, so that a remark is whole or left out.
         canvas.put([("", .dim)] + remarks, column: pen, row: area.row, end: area.endColumn)
-        var chart = area.below(1)
-        guard chart.rows > 0, !isConstant else { return }
-        let hasAxis = chart.rows >= Self.axisRows && chart.columns >= Self.minLabelledColumns
-        if hasAxis { chart = chart.top(chart.rows - 1) }
+        var chartArea = area.below(1)
+        guard chartArea.rows > 0, !isConstant else { return }
+        let hasAxis = chartArea.rows >= Self.axisRows && chartArea.columns >= Self.minLabelledColumns
+        if hasAxis { chartArea = chartArea.top(chartArea.rows - 1) }
         // The labels depend on the chart, whose width depends on the labels. So measure them on a trial chart of the
         // full width.
-        let hasLabels = chart.rows >= Self.labelledRows && chart.columns >= Self.minLabelledColumns
-        let indent = hasLabels ? labels(of: self.chart(columns: chart.columns)).widest { $0 } + 1 : 0
-        chart = Rect(column: chart.column + indent, row: chart.row, columns: chart.columns - indent, rows: chart.rows)
-        let drawn = self.chart(columns: chart.columns)
-        for (label, row) in zip(labels(of: drawn), [chart.row, chart.endRow - 1]) where hasLabels {
+        let hasLabels = chartArea.rows >= Self.labelledRows && chartArea.columns >= Self.minLabelledColumns
+        let indent = hasLabels ? labels(of: self.chart(columns: chartArea.columns)).widest { $0 } + 1 : 0
+        chartArea = Rect(
+            column: chartArea.column + indent, row: chartArea.row, columns: chartArea.columns - indent,
+            rows: chartArea.rows)
+        let lineChart = self.chart(columns: chartArea.columns)
+        for (label, row) in zip(labels(of: lineChart), [chartArea.row, chartArea.endRow - 1]) where hasLabels {
             canvas.put(
                 TextWidth.padLeft(label, max(indent - 1, TextWidth.of(label))), .dim, column: area.column, row: row)
         }
-        drawn.draw(in: chart, &canvas)
+        lineChart.draw(in: chartArea, &canvas)
         if hasAxis {
-            axis.draw(in: Rect(column: chart.column, row: chart.endRow, columns: chart.columns, rows: 1), &canvas)
+            axis.draw(
+                in: Rect(column: chartArea.column, row: chartArea.endRow, columns: chartArea.columns, rows: 1), &canvas)
         }
     }
 
     /// Draws each line of the plots in a row of its own, with its trend. Use it in an area that is too short for a
     /// chart.
     package static func list(_ plots: [Plot], in area: Rect, _ canvas: inout Canvas) {
-        let all = plots.flatMap { plot in plot.lines.map { (line: $0, unit: plot.unit) } }.prefix(max(0, area.rows))
-        let end = area.column + all.widest(\.line.name) + 1 + max(6, all.widest { $0.unit.figure($0.line.latest) })
-        for (row, (line, unit)) in zip(area.row..., all) {
+        let entries = plots.flatMap { plot in plot.lines.map { (line: $0, unit: plot.unit) } }.prefix(max(0, area.rows))
+        let figureWidth = max(6, entries.widest { $0.unit.figure($0.line.latest) })
+        let end = area.column + entries.widest(\.line.name) + 1 + figureWidth
+        for (row, (line, unit)) in zip(area.row..., entries) {
             canvas.put(line.name, line.role, column: area.column, row: row)
             canvas.put(unit.figure(line.latest), .text, endingAt: end, row: row)
             canvas.putTrend(
@@ -116,19 +120,20 @@ package struct TimeAxis {
     }
 
     fileprivate func draw(in area: Rect, _ canvas: inout Canvas) {
-        let shown = marks.filter { (.zero..<span.length).contains($0.age) }.map {
+        let visibleMarks = marks.filter { (.zero..<span.length).contains($0.age) }.map {
             (column: area.endColumn - 1 - Int($0.age / span.length * Double(area.columns)), mark: $0)
         }
-        let parts = max(1, area.columns / 24)
+        let columnsPerLabel = 24
+        let parts = max(1, area.columns / columnsPerLabel)
         for part in 0...parts {
             let text = label(span.length * (parts - part) / parts)
             let width = TextWidth.of(text)
             let column = area.column + (area.columns - width) * part / parts
             // A mark on top of a time label would make it read as a different time.
-            if !shown.contains(where: { (column - 1...column + width).contains($0.column) }) {
+            if !visibleMarks.contains(where: { (column - 1...column + width).contains($0.column) }) {
                 canvas.put(text, .dim, column: column, row: area.row)
             }
         }
-        for (column, mark) in shown { canvas.put(mark.sign, mark.role, column: column, row: area.row) }
+        for (column, mark) in visibleMarks { canvas.put(mark.sign, mark.role, column: column, row: area.row) }
     }
 }

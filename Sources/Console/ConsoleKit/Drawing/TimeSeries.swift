@@ -71,14 +71,16 @@ package enum ChartSpan: String, CaseIterable, Sendable {
             if valueCount > 0 { return sum / valueCount }
             // The bucket is empty. Interpolate between the samples around it, unless they are too far apart.
             guard next > 0, case (let time, let value?) = samples[next - 1] else { return nil }
+            // Estimate the sampling interval from the two samples before the bucket or, at the start of the series,
+            // from the second and third samples.
             let neighbour = next > 1 ? next - 1 : min(2, samples.count - 1)
             let interval = samples[neighbour].time - samples[max(0, neighbour - 1)].time
             let maxGap = maxGapIntervals * max(minIntervalSeconds, interval)
             // After the last sample, repeat its value until it is too old.
             guard next < samples.count else { return limit - time <= maxGap ? value : nil }
             let gap = samples[next].time - time
-            guard gap <= maxGap, let later = samples[next].value else { return nil }
-            return value + (later - value) * (limit - time) / gap
+            guard gap <= maxGap, let nextValue = samples[next].value else { return nil }
+            return value + (nextValue - value) * (limit - time) / gap
         }
     }
 }

@@ -42,28 +42,28 @@ package struct TitledBox {
     /// Draws the border around an area and leaves the inside as it is.
     package func drawBorder(in area: Rect, _ canvas: inout Canvas) {
         guard area.columns >= 2, area.rows >= 2 else { return }
-        let line: ThemeRole = isFocused ? .focusBorder : .border
+        let borderRole: ThemeRole = isFocused ? .focusBorder : .border
         let left = area.column
         let top = area.row
         let right = area.endColumn - 1
         let bottom = area.endRow - 1
         let edge = String(repeating: "─", count: area.columns - 2)
-        canvas.put("╭" + edge + "╮", line, column: left, row: top)
-        canvas.put("╰" + edge + "╯", line, column: left, row: bottom)
+        canvas.put("╭" + edge + "╮", borderRole, column: left, row: top)
+        canvas.put("╰" + edge + "╯", borderRole, column: left, row: bottom)
         for row in (top + 1)..<bottom {
-            canvas.put("│", line, column: left, row: row)
-            canvas.put("│", line, column: right, row: row)
+            canvas.put("│", borderRole, column: left, row: row)
+            canvas.put("│", borderRole, column: right, row: row)
         }
         // Text in a border needs three columns on each side: a corner, a dash and a space.
         let room = area.columns - 6
         guard room > 0 else { return }
-        let counted = count.map { $0 + " " } ?? ""
-        let name = TextWidth.cutMiddle(title, max(room / 2, room - TextWidth.of(counted)))
+        let countText = count.map { $0 + " " } ?? ""
+        let name = TextWidth.cutMiddle(title, max(room / 2, room - TextWidth.of(countText)))
         var pen = left + 2
         if !name.isEmpty {
             pen += canvas.put(" \(name) ", titleRole ?? (isFocused ? .title : .header), column: pen, row: top)
         }
-        if pen + TextWidth.of(counted) < right { pen += canvas.put(counted, .dim, column: pen, row: top) }
+        if pen + TextWidth.of(countText) < right { pen += canvas.put(countText, .dim, column: pen, row: top) }
         if let key, pen + TextWidth.of(key) + 4 <= right { canvas.put(" \(key) ", .key, endingAt: right - 1, row: top) }
         if let note, !note.isEmpty {
             canvas.put(" \(TextWidth.cutEnd(note, room)) ", noteRole, endingAt: right - 1, row: bottom)
@@ -86,8 +86,9 @@ extension Canvas {
     /// Writes the first of `texts` that fits into the unused space at the right of a box's upper border.
     package mutating func putInCorner(_ texts: [String], _ role: ThemeRole, of box: Rect) {
         let end = box.endColumn - 2
-        let free = (box.column..<max(box.column, end)).reversed().prefix { frame[$0, box.row].text == "─" }.count
-        guard let text = texts.first(where: { TextWidth.of($0) + 2 <= free }), !text.isEmpty else { return }
+        let columnsFromRight = (box.column..<max(box.column, end)).reversed()
+        let freeWidth = columnsFromRight.prefix { frame[$0, box.row].text == "─" }.count
+        guard let text = texts.first(where: { TextWidth.of($0) + 2 <= freeWidth }), !text.isEmpty else { return }
         put(" \(text) ", role, endingAt: end, row: box.row)
     }
 

@@ -55,9 +55,8 @@ package struct Filter<Item>: Sendable {
         // select the same rows here as on the broker, which sees only names.
         let matched = searchesColumns ? searched : Array(searched.prefix(1))
         self.compared = compared
-        test = Self.join(
-            terms.map { Self.test($0, compared: compared, searched: searched, matched: matched) }[...], decidedBy: false
-        )
+        let termTests = terms.map { Self.test($0, compared: compared, searched: searched, matched: matched) }
+        test = Self.join(termTests[...], decidedBy: false)
     }
 
     /// Whether everything passes.
@@ -106,7 +105,10 @@ package struct Filter<Item>: Sendable {
             return anyText(in: isWildcard ? searched : matched) { try pattern.matches($0, budget: &$1) }
         case .field(let place, let comparison, let wanted):
             let value = compared[place]
-            return { item, _ in value(item).map { comparison.holds($0, wanted) != isInverse } ?? false }
+            return { item, _ in
+                guard let actualValue = value(item) else { return false }
+                return comparison.holds(actualValue, wanted) != isInverse
+            }
         }
     }
 
@@ -136,20 +138,24 @@ package struct Filter<Item>: Sendable {
 
 extension String {
     fileprivate func contains(ignoringCase needle: String) -> Bool {
-        func lower(_ byte: UInt8) -> UInt8 { (65...90).contains(byte) ? byte + 32 : byte }
+        func lower(_ byte: UInt8) -> UInt8 {
+            let isUppercase = (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(byte)
+            return isUppercase ? byte - UInt8(ascii: "A") + UInt8(ascii: "a") : byte
+        }
         var text = self
         var needle = needle
         // Nearly all names are ASCII. Comparing 100,000 of them by character instead of by byte takes a tenth of a
         // second.
-        let byBytes = text.withUTF8 { text in
+        let asciiResult = text.withUTF8 { text in
             needle.withUTF8 { needle -> Bool? in
-                guard text.reduce(0, |) | needle.reduce(0, |) < 128 else { return nil }
+                let isASCII = (text.reduce(0, |) | needle.reduce(0, |)) < 128
+                guard isASCII else { return nil }
                 return (0..<Swift.max(0, text.count - needle.count + 1)).contains { start in
                     needle.indices.allSatisfy { lower(text[start + $0]) == lower(needle[$0]) }
                 }
             }
         }
-        return byBytes ?? lowercased().contains(needle.lowercased())
+        return asciiResult ?? lowercased().contains(needle.lowercased())
     }
 }
 

@@ -41,24 +41,26 @@ struct FilterParser {
     private func words(of text: String) throws(FilterError) -> [(letters: Word, column: Int)] {
         var words: [(letters: Word, column: Int)] = []
         var word: [Letter] = []
-        var start: Int?
-        var quote: Int?
+        var wordColumn: Int?
+        var openQuoteColumn: Int?
         for (place, character) in text.enumerated() {
             let column = place + 1
             if character == "\"" {
-                quote = quote == nil ? column : nil
-                start = start ?? column
-            } else if quote == nil, character.isWhitespace {
-                if let start { words.append((word[...], start)) }
+                openQuoteColumn = openQuoteColumn == nil ? column : nil
+                wordColumn = wordColumn ?? column
+            } else if openQuoteColumn == nil, character.isWhitespace {
+                if let wordColumn { words.append((word[...], wordColumn)) }
                 word = []
-                start = nil
+                wordColumn = nil
             } else {
-                word.append(Letter(character: character, isQuoted: quote != nil, column: column))
-                start = start ?? column
+                word.append(Letter(character: character, isQuoted: openQuoteColumn != nil, column: column))
+                wordColumn = wordColumn ?? column
             }
         }
-        if let quote { throw FilterError(column: quote, problem: "the quote is not closed", expected: "a second \"") }
-        if let start { words.append((word[...], start)) }
+        if let openQuoteColumn {
+            throw FilterError(column: openQuoteColumn, problem: "the quote is not closed", expected: "a second \"")
+        }
+        if let wordColumn { words.append((word[...], wordColumn)) }
         return words
     }
 
@@ -86,8 +88,10 @@ struct FilterParser {
     private func wildcards(_ letters: Word, _ first: Letter) throws(FilterError) -> Pattern {
         // Escape ASCII punctuation, so that the text between the wildcards matches literally.
         let parts = letters.split { $0.is("*") }.map { part in
-            string(part).unicodeScalars.map {
-                $0.isASCII && !$0.properties.isAlphabetic && $0.properties.numericType == nil ? "\\\($0)" : "\($0)"
+            string(part).unicodeScalars.map { scalar -> String in
+                let needsEscape =
+                    scalar.isASCII && !scalar.properties.isAlphabetic && scalar.properties.numericType == nil
+                return needsEscape ? "\\\(scalar)" : "\(scalar)"
             }.joined()
         }
         do throws(Pattern.Invalid) {
@@ -106,11 +110,11 @@ struct FilterParser {
         } catch {
             // The error's offset is in UTF-8 bytes, so find the character that contains that byte.
             var bytes = 0
-            let wrong = letters.first { letter in
+            let invalidLetter = letters.first { letter in
                 bytes += letter.character.utf8.count
                 return bytes > error.offset
             }
-            throw FilterError(column: wrong?.column ?? end, problem: error.problem, expected: expected)
+            throw FilterError(column: invalidLetter?.column ?? end, problem: error.problem, expected: expected)
         }
     }
 
@@ -122,30 +126,31 @@ struct FilterParser {
         } else if operatorEnd < word.endIndex, word[operatorEnd].is("=") {
             operatorEnd += 1
         }
-        let written = string(word[operatorStart..<operatorEnd])
+        let operatorText = string(word[operatorStart..<operatorEnd])
         let name = string(word[..<operatorStart])
         let start = word[word.startIndex].column
         let fieldNames = fields.compactMap(\.names.first).joined(separator: ", ")
         let fields = fields + columns
         guard !name.isEmpty else {
             throw FilterError(
-                column: start, problem: "no field before '\(written)'",
-                expected: "one of \(fieldNames), or quotes around text containing '\(written)'")
+                column: start, problem: "no field before '\(operatorText)'",
+                expected: "one of \(fieldNames), or quotes around text containing '\(operatorText)'")
         }
         guard let place = fields.firstIndex(where: { $0.names.contains(name.lowercased()) }) else {
             let suggestion = Spelling.nearest(to: name, among: fields.flatMap(\.names)) ?? "one of \(fieldNames)"
             throw FilterError(
                 column: start, problem: "there is no field '\(name)'",
-                expected: "\(suggestion), or quotes around text containing '\(written)'")
+                expected: "\(suggestion), or quotes around text containing '\(operatorText)'")
         }
         let kind = fields[place].kind
         // Every operator found above is a `FilterComparison`, so this fails only if an operator such as `<` is used on
         // a field that is not a number or a size.
-        guard let comparison = FilterComparison(rawValue: written),
+        guard let comparison = FilterComparison(rawValue: operatorText),
             !comparison.isOrder || kind == .number || kind == .bytes
         else {
             throw FilterError(
-                column: word[operatorStart].column, problem: "'\(name)' is not a number and cannot use '\(written)'",
+                column: word[operatorStart].column,
+                problem: "'\(name)' is not a number and cannot use '\(operatorText)'",
                 expected: "= or !=")
         }
         let letters = word[operatorEnd...]
@@ -189,8 +194,9 @@ extension FilterValue {
             for _ in 0...place { scale *= unit }
         }
         let unsigned = digits.hasPrefix("-") ? digits.dropFirst() : digits[...]
-        let isPlain = unsigned.utf8.allSatisfy { (0x30...0x39).contains($0) || $0 == 0x2E }
-        guard isPlain, unsigned.first != ".", unsigned.last != ".", unsigned.utf8.count <= 18,
+        let maxLength = 18
+        let isPlainDecimal = unsigned.utf8.allSatisfy { "0123456789.".utf8.contains($0) }
+        guard isPlainDecimal, unsigned.first != ".", unsigned.last != ".", unsigned.utf8.count <= maxLength,
             let value = Double(digits)
         else { return nil }
         return value * scale

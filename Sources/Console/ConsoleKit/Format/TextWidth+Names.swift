@@ -15,30 +15,31 @@ extension TextWidth {
         -> [String]
     {
         guard width > 2, names.contains(where: { of($0) > width }) else { return names.map { cutMiddle($0, width) } }
-        let shared = SharedParts(names + others())
-        var shown = names.map { of($0) > width ? shared.cut($0, width) : cutMiddle($0, width) }
+        let sharedParts = SharedParts(names + others())
+        var cutNames = names.map { of($0) > width ? sharedParts.cut($0, width) : cutMiddle($0, width) }
         func ambiguousGroups() -> [[Int]] {
-            Dictionary(grouping: names.indices) { shown[$0] }.values.filter { Set($0.map { names[$0] }).count > 1 }
+            Dictionary(grouping: names.indices) { cutNames[$0] }.values.filter { Set($0.map { names[$0] }).count > 1 }
         }
-        for place in ambiguousGroups().joined() { shown[place] = cutMiddle(names[place], width) }
+        for place in ambiguousGroups().joined() { cutNames[place] = cutMiddle(names[place], width) }
         // If names still look the same, show each from the point where they start to differ.
-        for _ in 0..<3 {
+        let maxPasses = 3
+        for _ in 0..<maxPasses {
             for group in ambiguousGroups() {
-                let first = names[group[0]]
-                let common = group.map { zip(first, names[$0]).prefix { $0 == $1 }.count }.min() ?? 0
+                let firstName = names[group[0]]
+                let sharedLength = group.map { zip(firstName, names[$0]).prefix { $0 == $1 }.count }.min() ?? 0
                 // A few letters before the difference make it readable.
-                let start = max(0, common - (width - 2) / 3)
+                let start = max(0, sharedLength - (width - 2) / 3)
                 for place in group {
-                    shown[place] = cutEnd((start == 0 ? "" : "…") + names[place].dropFirst(start), width)
+                    cutNames[place] = cutEnd((start == 0 ? "" : "…") + names[place].dropFirst(start), width)
                 }
             }
         }
         // Names that differ in several places may still look the same in a narrow column. They get their row numbers.
         for place in ambiguousGroups().joined() {
             let mark = "~\(place + 1)"
-            shown[place] = cutEnd(shown[place], max(0, width - mark.count)) + mark
+            cutNames[place] = cutEnd(cutNames[place], max(0, width - mark.count)) + mark
         }
-        return shown
+        return cutNames
     }
 }
 
@@ -53,7 +54,8 @@ private struct SharedParts {
     init(_ all: [String]) {
         names = Set(all)
         let endings = Set(names.map { name in Self.separators(in: name).last.map { name[$0...] } })
-        ending = names.count > 1 && endings.count == 1 ? endings.first ?? nil : nil
+        let shareOneEnding = names.count > 1 && endings.count == 1
+        ending = shareOneEnding ? endings.first ?? nil : nil
         for name in names {
             for place in Self.separators(in: name) { beginnings[name[...place], default: 0] += 1 }
         }
@@ -61,8 +63,8 @@ private struct SharedParts {
 
     /// The positions of the separators in a name. Dashes and underscores count only if the name has no `.`, `:` or `/`.
     private static func separators(in name: String) -> [String.Index] {
-        let strong = name.indices.filter { ".:/".contains(name[$0]) }
-        return strong.isEmpty ? name.indices.filter { "-_".contains(name[$0]) } : strong
+        let mainSeparators = name.indices.filter { ".:/".contains(name[$0]) }
+        return mainSeparators.isEmpty ? name.indices.filter { "-_".contains(name[$0]) } : mainSeparators
     }
 
     /// Drops only as many shared parts as are needed to make the name fit.
@@ -71,7 +73,9 @@ private struct SharedParts {
         for place in Self.separators(in: name) where TextWidth.of(rest) > width {
             // If `orders` is listed too, `orders.dlq` keeps its beginning, which shows the queue that it belongs to.
             let isStem = names.contains(String(name[..<place]))
-            guard beginnings[name[...place], default: 0] > 1, !isStem, name[place...].count > 1 else { break }
+            let isPrefixShared = beginnings[name[...place], default: 0] > 1
+            let hasTextAfterSeparator = name[place...].count > 1
+            guard isPrefixShared, !isStem, hasTextAfterSeparator else { break }
             rest = name[place...].dropFirst()
         }
         var text = String(rest)

@@ -243,8 +243,9 @@ extension Column {
     /// row.
     package func spelled(_ words: @escaping Read<[String?]>) -> Self {
         drawn { [text] item, width in
-            let spelled = width == .max ? words(item).compactMap { $0 } : []
-            return spelled.isEmpty ? text(item, width) : spelled.joined(separator: ", ")
+            // The table passes a width of `.max` to ask for the full words.
+            let fullWords = width == .max ? words(item).compactMap { $0 } : []
+            return fullWords.isEmpty ? text(item, width) : fullWords.joined(separator: ", ")
         }.with { $0.layout.isSpelled = true }
     }
 
@@ -258,7 +259,7 @@ extension Column {
     }
 
     /// Dims the cell if its number is 0 or not provided.
-    package var dimmedIfZero: Self { styled(.dim) { [value] in value?($0) ?? .number(0) == .number(0) } }
+    package var dimmedIfZero: Self { styled(.dim) { [value] in (value?($0) ?? .number(0)) == .number(0) } }
 
     /// Adapts the column to another row type, from which `item` extracts the original item.
     package func reading<Outer>(_ item: @escaping @Sendable (Outer) -> Item) -> Column<Outer> {

@@ -28,8 +28,9 @@ package struct ListLayout: Hashable, Sendable {
     package init(_ size: Size, count: Int) {
         let previewRows = Self.reservedRows(inPanelOf: size.rows)
         // The two borders and the column headers take three rows.
-        let height =
-            count == 0 || previewRows == 0 ? size.rows : min(size.rows - previewRows, min(count, size.rows) + 3)
+        let neededRows = min(count, size.rows) + 3
+        let hasPreview = count != 0 && previewRows != 0
+        let height = hasPreview ? min(size.rows - previewRows, neededRows) : size.rows
         box = Rect(size).top(height)
         preview = height < size.rows ? Rect(size).below(height) : nil
     }

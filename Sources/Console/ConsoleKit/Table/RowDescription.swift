@@ -23,8 +23,8 @@ package struct RowDescription: Hashable {
     /// The text in at most `limit` lines; the second sentence only if it fits completely.
     package func lines(width: Int, limit: Int) -> [String] {
         if let more {
-            let all = TextWidth.wrap(text + " " + more, width, limit: limit + 1)
-            if all.count <= limit { return all }
+            let bothSentences = TextWidth.wrap(text + " " + more, width, limit: limit + 1)
+            if bothSentences.count <= limit { return bothSentences }
         }
         let lines = TextWidth.wrap(text, width, limit: limit + 1)
         guard lines.count > limit, limit > 0 else { return lines }

@@ -35,19 +35,19 @@ extension Table {
         let order = order
         var widths = widthsWithWords(width: width)
         makeRoomForWholeTitles(&widths, width: width)
-        let indented = shareSpareRoom(&widths, width: width)
+        let indentedPlaces = shareSpareRoom(&widths, width: width)
         var pen = 1
         let places = places(widths, width: width).map { place in
             let index = order[place]
-            let indent = indented.contains(place) ? 1 : 0
-            let isWhole = wholeTitleWidth(index) <= widths[place] - indent
+            let indent = indentedPlaces.contains(place) ? 1 : 0
+            let fitsWholeTitle = wholeTitleWidth(index) <= widths[place] - indent
             defer { pen += widths[place] + 1 }
             return TableLayout.Place(
                 index: index, column: pen + indent, width: max(0, min(widths[place], width - pen) - indent),
-                title: isWhole ? columns[index].wholeTitle : columns[index].title)
+                title: fitsWholeTitle ? columns[index].wholeTitle : columns[index].title)
         }
-        let scrolledOut = min(firstColumn, order.count { !columns[$0].isName })
-        return TableLayout(places: places, dropped: order.count - places.count - scrolledOut)
+        let scrolledOutCount = min(firstColumn, order.count { !columns[$0].isName })
+        return TableLayout(places: places, dropped: order.count - places.count - scrolledOutCount)
     }
 
     /// The width of the full title, including the sort mark; 0 if the title is not abbreviated.
@@ -61,23 +61,23 @@ extension Table {
     private func places(_ widths: [Int], width: Int) -> [Int] {
         let order = order
         let dropsFromRight = showsAllColumns || chosen != nil
-        let scrolledOut = order.indices.filter { !columns[order[$0]].isName }.prefix(firstColumn)
+        let scrolledOutPlaces = order.indices.filter { !columns[order[$0]].isName }.prefix(firstColumn)
         let ignoresMinWidths = dropsFromRight || firstColumn > 0
-        var shown = order.indices.filter { place in
-            guard !scrolledOut.contains(place) else { return false }
+        var visiblePlaces = order.indices.filter { place in
+            guard !scrolledOutPlaces.contains(place) else { return false }
             return ignoresMinWidths || width >= columns[order[place]].layout.minTableWidth
         }
         let priorities = order.enumerated().map { place, index -> Int in
             if columns[index].isName { return 0 }
             return dropsFromRight ? place + 1 : columns[index].layout.priority
         }
-        while spare(widths, shown, width: width) < 0,
-            let leastImportant = shown.max(by: { (priorities[$0], $0) < (priorities[$1], $1) }),
+        while spare(widths, visiblePlaces, width: width) < 0,
+            let leastImportant = visiblePlaces.max(by: { (priorities[$0], $0) < (priorities[$1], $1) }),
             priorities[leastImportant] > 0
         {
-            shown.removeAll { $0 == leastImportant }
+            visiblePlaces.removeAll { $0 == leastImportant }
         }
-        return shown
+        return visiblePlaces
     }
 
     /// The width that these columns leave unused; negative if they do not fit. Each column takes one extra cell on its
@@ -93,23 +93,24 @@ extension Table {
         let baseWidth = min(width, Self.standardWidth)
         let isWide = width > Self.standardWidth
         let minWidths = order.map { columns[$0].layout.width(in: baseWidth) }
-        var essential = places(minWidths, width: baseWidth)
+        var essentialPlaces = places(minWidths, width: baseWidth)
         var widths = order.map { columns[$0].layout.width(in: width) }
         // Size the name column first, because its width decides which other columns still fit.
         if let name = order.firstIndex(where: { columns[$0].isName }) {
-            var nameLimit = max(
-                minWidths[name] + spare(minWidths, essential, width: baseWidth), isWide ? width / 2 - 20 : 0)
+            let roomAtBaseWidth = minWidths[name] + spare(minWidths, essentialPlaces, width: baseWidth)
+            let shareOfWideTable = isWide ? width / 2 - 20 : 0
+            var nameLimit = max(roomAtBaseWidth, shareOfWideTable)
             if columns[order[name]].layout.keepsWhole {
-                let lastKept = width < Self.narrowWidth ? 0 : Self.mainPriority
-                let indispensable = order.indices.filter {
-                    $0 != name && columns[order[$0]].layout.priority <= lastKept
+                let maxKeptPriority = width < Self.narrowWidth ? 0 : Self.mainPriority
+                let indispensablePlaces = order.indices.filter {
+                    $0 != name && columns[order[$0]].layout.priority <= maxKeptPriority
                 }
-                nameLimit = max(nameLimit, min(Self.maxNameWidth, spare(widths, indispensable, width: width) - 1))
+                nameLimit = max(nameLimit, min(Self.maxNameWidth, spare(widths, indispensablePlaces, width: width) - 1))
             }
             widths[name] = max(minWidths[name], min(longest(order[name]), nameLimit))
-            essential = places(widths, width: width).filter(essential.contains)
+            essentialPlaces = places(widths, width: width).filter(essentialPlaces.contains)
         }
-        let wanted = order.indices.map { place -> Int in
+        let wantedWidths = order.indices.map { place -> Int in
             let column = columns[order[place]]
             let currentWidth = widths[place]
             if column.isName { return currentWidth }
@@ -120,19 +121,20 @@ extension Table {
                 ? column.wholeTitle.count + 1 : wholeTitleWidth(order[place])
             guard column.holdsText else { return max(currentWidth, titleWidth) }
             // A narrow column keeps its width, so that the table does not shift when a state changes.
-            let floor = isWide && currentWidth > 12 ? column.title.count + 1 : currentWidth
-            return max(floor, titleWidth, min(longest(order[place]), max(currentWidth, Self.maxTextWidth)))
+            let minWidth = isWide && currentWidth > 12 ? column.title.count + 1 : currentWidth
+            let textWidth = min(longest(order[place]), max(currentWidth, Self.maxTextWidth))
+            return max(minWidth, titleWidth, textWidth)
         }
-        var spare = spare(widths, essential, width: width)
+        var spare = spare(widths, essentialPlaces, width: width)
         // Grant the smallest increases first. An essential column grows only if there is enough spare width.
-        for place in order.indices.sorted(by: { wanted[$0] - widths[$0] < wanted[$1] - widths[$1] }) {
-            if essential.contains(place) {
-                guard wanted[place] - widths[place] <= max(0, spare) else { continue }
-                spare -= wanted[place] - widths[place]
+        for place in order.indices.sorted(by: { wantedWidths[$0] - widths[$0] < wantedWidths[$1] - widths[$1] }) {
+            if essentialPlaces.contains(place) {
+                guard wantedWidths[place] - widths[place] <= max(0, spare) else { continue }
+                spare -= wantedWidths[place] - widths[place]
             } else if !isWide {
                 continue
             }
-            widths[place] = wanted[place]
+            widths[place] = wantedWidths[place]
         }
         return widths
     }
@@ -141,18 +143,19 @@ extension Table {
     /// least extra width.
     private func makeRoomForWholeTitles(_ widths: inout [Int], width: Int) {
         let order = order
-        let shown = places(widths, width: width)
-        var spare = max(0, spare(widths, shown, width: width))
+        let visiblePlaces = places(widths, width: width)
+        var spare = max(0, spare(widths, visiblePlaces, width: width))
         var unusedWidths = order.indices.map { place -> Int in
             let index = order[place]
             let column = columns[order[place]]
-            guard shown.contains(place), column.holdsText, widths[place] > Self.stateWidth else { return 0 }
+            guard visiblePlaces.contains(place), column.holdsText, widths[place] > Self.stateWidth else { return 0 }
             return max(0, widths[place] - max(longest(index), column.wholeTitle.count + 1))
         }
-        let lacks = shown.map { ($0, wholeTitleWidth(order[$0]) - widths[$0]) }.filter { $0.1 > 0 }
-        for (place, lack) in lacks.sorted(by: { $0.1 < $1.1 }) where lack <= unusedWidths.reduce(spare, +) {
-            widths[place] += lack
-            spare -= lack
+        let shortfalls = visiblePlaces.map { (place: $0, width: wholeTitleWidth(order[$0]) - widths[$0]) }
+            .filter { $0.width > 0 }.sorted { $0.width < $1.width }
+        for (place, shortfall) in shortfalls where shortfall <= unusedWidths.reduce(spare, +) {
+            widths[place] += shortfall
+            spare -= shortfall
             while spare < 0, let donor = unusedWidths.indices.max(by: { unusedWidths[$0] < unusedWidths[$1] }) {
                 unusedWidths[donor] -= 1
                 widths[donor] -= 1
@@ -165,27 +168,33 @@ extension Table {
     /// otherwise run into the number to their left.
     private func shareSpareRoom(_ widths: inout [Int], width: Int) -> [Int] {
         let order = order
-        let shown = places(widths, width: width)
-        var spare = max(0, spare(widths, shown, width: width))
+        let visiblePlaces = places(widths, width: width)
+        var spare = max(0, spare(widths, visiblePlaces, width: width))
         /// Widens each column towards its `wanted` width. The column that needs the least comes first, so that one very
         /// long text does not take all the room.
         func widen(_ wanted: (Column<Item>, _ longest: Int, _ own: Int) -> Int) {
-            let lacks = shown.map { ($0, wanted(columns[order[$0]], longest(order[$0]), widths[$0]) - widths[$0]) }
-                .filter { $0.1 > 0 }.sorted { $0.1 < $1.1 }
-            for (count, (place, lack)) in lacks.enumerated() {
-                let extra = min(lack, spare / (lacks.count - count))
+            let shortfalls = visiblePlaces.map { place in
+                (
+                    place: place,
+                    width: wanted(columns[order[place]], longest(order[place]), widths[place]) - widths[place]
+                )
+            }.filter { $0.width > 0 }.sorted { $0.width < $1.width }
+            for (servedCount, (place, shortfall)) in shortfalls.enumerated() {
+                let fairShare = spare / (shortfalls.count - servedCount)
+                let extra = min(shortfall, fairShare)
                 widths[place] += extra
                 spare -= extra
             }
         }
         widen { column, longest, _ in column.isName ? longest : 0 }
-        let indented = zip(shown, shown.dropFirst())
-            .filter { columns[order[$0]].alignsRight && !columns[order[$1]].alignsRight }.prefix(spare).map(\.1)
-        spare -= indented.count
+        let textsAfterNumbers = zip(visiblePlaces, visiblePlaces.dropFirst())
+            .filter { left, right in columns[order[left]].alignsRight && !columns[order[right]].alignsRight }
+        let indentedPlaces = textsAfterNumbers.prefix(spare).map(\.1)
+        spare -= indentedPlaces.count
         widen { _, longest, _ in longest }
         widen { column, _, _ in column.layout.isChart ? Self.maxChartWidth : 0 }
         widen { _, _, own in own + Self.maxPadding }
-        for place in indented { widths[place] += 1 }
-        return indented
+        for place in indentedPlaces { widths[place] += 1 }
+        return indentedPlaces
     }
 }

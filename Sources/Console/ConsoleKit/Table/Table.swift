@@ -30,10 +30,12 @@ package struct Table<Item> {
 
     /// The indices of the columns, from the left.
     var order: [Int] {
-        let all =
-            columns.indices.filter { columns[$0].leads }
-            + (chosen ?? Array(columns.indices)).filter { !columns[$0].leads }
-        return all.filter { !omitted.contains($0) }.filter { !columns[$0].layout.hidesIfEmpty || longest($0) > 0 }
+        let leadingColumns = columns.indices.filter { columns[$0].leads }
+        let otherColumns = (chosen ?? Array(columns.indices)).filter { !columns[$0].leads }
+        return (leadingColumns + otherColumns).filter { index in
+            let isHiddenAsEmpty = columns[index].layout.hidesIfEmpty && longest(index) <= 0
+            return !omitted.contains(index) && !isHiddenAsEmpty
+        }
     }
 
     /// Whether a text column is empty in every row.
@@ -56,15 +58,17 @@ package struct Table<Item> {
     /// All items as plain text, under a header line and without truncation. Chart columns are left out, an empty cell
     /// is "-", and columns are at least two spaces apart.
     package func plainLines(_ items: [Item]) -> [String] {
-        let shown = order.map { columns[$0] }.filter { !$0.layout.isChart }
-        let cells = shown.map { column -> [String] in
+        let textColumns = order.map { columns[$0] }.filter { !$0.layout.isChart }
+        let cells = textColumns.map { column -> [String] in
             let texts =
                 [column.wholeTitle] + items.map { column.text($0, 100_000).visible }.map { $0.isEmpty ? "-" : $0 }
             let width = texts.widest { $0 }
             return texts.map { column.alignsRight ? TextWidth.padLeft($0, width) : TextWidth.padRight($0, width) }
         }
         return (0...items.count).map { row in
-            String(cells.map { $0[row] }.joined(separator: "  ").reversed().drop { $0 == " " }.reversed())
+            var line = cells.map { $0[row] }.joined(separator: "  ")
+            while line.last == " " { line.removeLast() }
+            return line
         }
     }
 
@@ -75,33 +79,35 @@ package struct Table<Item> {
         isMarked: (Item) -> Bool = { _ in false }, _ canvas: inout Canvas
     ) {
         guard area.rows > 0, area.columns > 0 else { return }
-        let shown = Array(IteratorSequence(items.makeIterator()).prefix(area.rows - 1))
+        let visibleItems = Array(IteratorSequence(items.makeIterator()).prefix(area.rows - 1))
         let places = layout(width: area.columns).places
         canvas.fill(area.top(1), .header)
-        canvas.fill(area.below(1).top(shown.count), .text)
-        for (row, item) in shown.enumerated() where row == selected || isMarked(item) {
+        canvas.fill(area.below(1).top(visibleItems.count), .text)
+        for (row, item) in visibleItems.enumerated() where row == selected || isMarked(item) {
             canvas.put(row == selected ? ">" : "*", .text, column: area.column, row: area.row + 1 + row)
         }
         for place in places {
             let column = columns[place.index]
             let width = place.width
             func put(_ text: String, _ role: ThemeRole, row: Int) {
-                let cut = TextWidth.cutMiddle(text, width)
-                let indent = column.alignsRight ? width - TextWidth.of(cut) : 0
-                canvas.put(cut, role, column: area.column + place.column + indent, row: area.row + row)
+                let fittedText = TextWidth.cutMiddle(text, width)
+                let indent = column.alignsRight ? width - TextWidth.of(fittedText) : 0
+                canvas.put(fittedText, role, column: area.column + place.column + indent, row: area.row + row)
             }
             let mark = sortMark(of: place.index)
             put(TextWidth.cutEnd(place.title, width - mark.count) + mark, mark.isEmpty ? .header : .title, row: 0)
             let hasRoomForWords = column.layout.isSpelled && longest(place.index) <= width
-            var texts = shown.map { column.text($0, hasRoomForWords ? .max : width) }
+            var texts = visibleItems.map { column.text($0, hasRoomForWords ? .max : width) }
             if column.holdsText { texts = texts.map { shorten($0, width) } }
             if column.isName || column.leads { texts = TextWidth.cutDistinct(texts, width) }
-            for (row, item) in shown.enumerated() { put(texts[row], isOld ? .stale : column.role(item), row: 1 + row) }
+            for (row, item) in visibleItems.enumerated() {
+                put(texts[row], isOld ? .stale : column.role(item), row: 1 + row)
+            }
         }
-        if let selected, shown.indices.contains(selected) { highlight(area.below(1 + selected).top(1), &canvas) }
+        if let selected, visibleItems.indices.contains(selected) { highlight(area.below(1 + selected).top(1), &canvas) }
         for place in places {
             let cells = Rect(column: area.column + place.column, row: area.row, columns: place.width, rows: area.rows)
-            drawTrends(columns[place.index], shown, in: cells, selected: selected, isOld: isOld, &canvas)
+            drawTrends(columns[place.index], visibleItems, in: cells, selected: selected, isOld: isOld, &canvas)
         }
     }
 

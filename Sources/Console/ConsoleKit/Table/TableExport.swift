@@ -31,10 +31,10 @@ package struct TableExport: Hashable, Sendable {
     private static func quoted(_ cell: String) -> String {
         // A number may begin with a sign; any other text must not begin like a formula.
         let isFormula = cell.first.map { "=+-@\t\r".contains($0) } ?? false
-        let safe = isFormula && Double(cell) == nil ? "'" + cell : cell
+        let safeCell = isFormula && Double(cell) == nil ? "'" + cell : cell
         // Compare scalars, because Swift treats CR LF as a single character.
-        let needsQuotes = safe.unicodeScalars.contains { $0 == "," || $0 == "\"" || $0 == "\n" || $0 == "\r" }
-        return needsQuotes ? "\"" + safe.replacing("\"", with: "\"\"") + "\"" : safe
+        let needsQuotes = safeCell.unicodeScalars.contains { $0 == "," || $0 == "\"" || $0 == "\n" || $0 == "\r" }
+        return needsQuotes ? "\"" + safeCell.replacing("\"", with: "\"\"") + "\"" : safeCell
     }
 
     /// A value without rounding; empty if it is not provided.

@@ -48,9 +48,9 @@ package struct BlastRadius: Sendable {
     package func phrases(at now: Duration) -> [Phrase] {
         let age = "\(Figures.age(max(.zero, now - readAt))) old"
         let lag = statisticsInterval > .zero ? ", statistics update every \(Figures.age(statisticsInterval))" : ""
-        let own = describe(age + lag).map { (text: $0, role: ThemeRole.text) }
+        let mainPhrases = describe(age + lag).map { (text: $0, role: ThemeRole.text) }
         // A short screen drops the last sentences, so the side effects, which the user does not expect, come early.
-        return own.prefix(1) + unexpected + own.dropFirst()
+        return mainPhrases.prefix(1) + unexpected + mainPhrases.dropFirst()
     }
 
     package func sentences(at now: Duration) -> [String] { phrases(at: now).map(\.text) }

@@ -81,13 +81,13 @@ package struct BulkDialog: Sendable {
 
     /// What the changes do, in whole sentences.
     package func phrases(at now: Duration) -> [Phrase] {
-        let read: [Phrase] =
+        let sideEffects: [Phrase] =
             switch lookup {
             case .pending: [("Checking for side effects …", .text)]
             case .known(let radius): radius.unexpected + radius.describe("").map { ($0, .text) }
             case .failed(let error): [("Could not check for side effects: \(error.message)", .text)]
             }
-        return variant.words(Figures.age(age(at: now))).map { ($0, .text) } + read
+        return variant.words(Figures.age(age(at: now))).map { ($0, .text) } + sideEffects
     }
 
     package func sentences(at now: Duration) -> [String] { phrases(at: now).map(\.text) }
@@ -105,9 +105,10 @@ package struct BulkDialog: Sendable {
 
     /// Handles a key.
     package mutating func press(_ key: Key, at now: Duration) -> ConfirmDialog.Outcome {
+        let isPastDelay = now - openedAt >= .confirmDelay
         switch (key, focus) {
         case (.escape, _), (.control("c"), _): return .cancelled
-        case (.enter, _) where now - openedAt < .confirmDelay: return .stays
+        case (.enter, _) where !isPastDelay: return .stays
         case (.enter, .cancel): return .cancelled
         case (.tab, _), (.down, _), (.right, .cancel): move(1)
         case (.backTab, _), (.up, _), (.left, .confirm): move(-1)
@@ -121,11 +122,11 @@ package struct BulkDialog: Sendable {
             lookup = other.firstLookup
             field = TextField()
         case (.enter, _): return canConfirm ? .confirmed : .stays
-        case ("y", _) where takesYes: return now - openedAt >= .confirmDelay && canConfirm ? .confirmed : .stays
+        case ("y", _) where takesYes: return isPastDelay && canConfirm ? .confirmed : .stays
         case ("n", _) where takesYes: return .cancelled
         case (_, .field): field.handle(key)
-        case (.character(let digit), .cancel)
-        where digit.isNumber && typingReason != nil && now - openedAt >= .confirmDelay:
+        // The focus starts on Cancel even if the number is required, so typing a digit moves it to the field.
+        case (.character(let digit), .cancel) where digit.isNumber && typingReason != nil && isPastDelay:
             focus = .field
             field.handle(key)
         default: break

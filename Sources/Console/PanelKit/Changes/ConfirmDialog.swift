@@ -124,7 +124,7 @@ package struct ConfirmDialog: Sendable {
             lookup = .known(radius)
             if isSwitched, case .option = focus { focus = .option(options.count - 1) }
             isSwitched = false
-            let before = typingReason
+            let previousReason = typingReason
             switch radius.losesManyMessages {
             case _ where radius.needsTypedName: typingReason = .always
             case true?: typingReason = .manyMessages
@@ -132,7 +132,7 @@ package struct ConfirmDialog: Sendable {
             case false?: if typingReason == .unknown { typingReason = nil }
             }
             // The user pressed Tab before the object was read: focus the name, which must be typed first.
-            if before == nil, typingReason != nil, focus == .confirm { focus = .name }
+            if previousReason == nil, typingReason != nil, focus == .confirm { focus = .name }
             if typingReason == nil, focus == .name { focus = .cancel }
         case .failure(let error):
             lookup = .failed(error)
@@ -143,8 +143,9 @@ package struct ConfirmDialog: Sendable {
 
     /// Whether the object should be read again. If so, the request counts as in flight from then on.
     package mutating func wantsReading(at now: Duration, as ticket: Ticket) -> Bool {
-        let isOld = if case .known(let radius) = lookup { now - radius.readAt > Self.maxRadiusAge } else { isSwitched }
-        guard isOld, !isReadingAgain else { return false }
+        let needsReading =
+            if case .known(let radius) = lookup { now - radius.readAt > Self.maxRadiusAge } else { isSwitched }
+        guard needsReading, !isReadingAgain else { return false }
         isReadingAgain = true
         self.ticket = ticket
         return true
@@ -156,20 +157,21 @@ package struct ConfirmDialog: Sendable {
     /// Handles a key.
     package mutating func press(_ key: Key, at now: Duration) -> Outcome {
         refusedPaste = false
+        let isPastDelay = now - openedAt >= .confirmDelay
         switch (key, focus) {
         case (.escape, _), (.control("c"), _): return .cancelled
         case (.tab, _), (.down, _): move(1)
         case (.backTab, _), (.up, _): move(-1)
         case (.enter, .cancel), (.enter, .confirm), (.enter, .name):
-            guard now - openedAt >= .confirmDelay else { return .stays }
+            guard isPastDelay else { return .stays }
             if focus == .cancel { return .cancelled }
             return canConfirm && !isOutdated(at: now) ? .confirmed : .stays
         case ("y", _) where takesYes:
-            return now - openedAt >= .confirmDelay && canConfirm && !isOutdated(at: now) ? .confirmed : .stays
+            return isPastDelay && canConfirm && !isOutdated(at: now) ? .confirmed : .stays
         case ("n", _) where takesYes: return .cancelled
         case (_, .name): typedName.handle(key)
         // The focus starts on Cancel even if the name is required, so typing a character moves it to the name field.
-        case (.character, .cancel) where stops.contains(.name) && now - openedAt >= .confirmDelay:
+        case (.character, .cancel) where stops.contains(.name) && isPastDelay:
             focus = .name
             typedName.handle(key)
         case (.right, .cancel), (.left, .confirm): move(focus == .cancel ? 1 : -1)

@@ -25,6 +25,7 @@ extension Mutation {
         do throws(EndpointError) {
             return try await readEvidence(at: endpoint)
         } catch {
+            // "Not found" proves a change that removes its target. Any other error is inconclusive.
             guard case .notFound = error, case .targetIsGone? = evidence else { return nil }
             return true
         }
@@ -35,7 +36,9 @@ extension Mutation {
         case nil: return nil
         case .queue(let id, let exists):
             let queue = try await endpoint.existingQueue(id)
-            return queue?.isDown == true ? nil : (queue != nil) == exists
+            if queue?.isDown == true { return nil }
+            let isFound = queue != nil
+            return isFound == exists
         case .emptyQueue(let id):
             // A queue with messages is inconclusive, because they may have arrived after the purge.
             let queue = try await endpoint.queue(vhost: id.vhost, name: id.name)

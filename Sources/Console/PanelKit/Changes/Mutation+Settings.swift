@@ -41,8 +41,8 @@ package struct LimitChanges: Hashable, Sendable {
     /// A field for each limit, labelled with its name. A negative value means no limit.
     package static func fields(_ names: [String], _ known: [String: Int]) -> [Form.Field] {
         names.map { name in
-            .text(FieldKey(name), known[name].flatMap { $0 < 0 ? nil : "\($0)" } ?? "").hint(
-                "empty for no limit; 0 allows none")
+            let limitText = known[name].flatMap { $0 < 0 ? nil : "\($0)" } ?? ""
+            return .text(FieldKey(name), limitText).hint("empty for no limit; 0 allows none")
         }
     }
 
@@ -51,9 +51,9 @@ package struct LimitChanges: Hashable, Sendable {
     {
         for name in names {
             guard let field = fields.first(where: { $0.key == FieldKey(name) }) else { continue }
-            let old = known[name]
+            let oldValue = known[name]
             if field.text.isEmpty {
-                if let old, old >= 0 { removed.append(LimitInfo(owner: owner, name: name, value: old)) }
+                if let oldValue, oldValue >= 0 { removed.append(LimitInfo(owner: owner, name: name, value: oldValue)) }
                 continue
             }
             // LavinMQ keeps a limit in 32 bits.
@@ -61,7 +61,7 @@ package struct LimitChanges: Hashable, Sendable {
                 throw Form.Problem(
                     field.key, "enter a whole number from 0 to \(Int(Int32.max).grouped), or leave it empty")
             }
-            if Int(value) != old { changed.append(LimitInfo(owner: owner, name: name, value: Int(value))) }
+            if Int(value) != oldValue { changed.append(LimitInfo(owner: owner, name: name, value: Int(value))) }
         }
     }
 

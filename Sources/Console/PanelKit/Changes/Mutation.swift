@@ -160,10 +160,10 @@ package struct Mutation: Sendable {
 
     /// The change to send once the user has confirmed `radius`. It includes the undo from `radius`.
     package func confirmed(after radius: BlastRadius) -> Mutation {
-        var confirmed = self
-        confirmed.undo = radius.undo
-        if radius.effects.needsOwnConfirmation { confirmed.perform = performAtOwnRisk ?? perform }
-        return confirmed
+        var mutation = self
+        mutation.undo = radius.undo
+        if radius.effects.needsOwnConfirmation { mutation.perform = performAtOwnRisk ?? perform }
+        return mutation
     }
 
     /// Reads everything that a confirmation shows.

@@ -31,7 +31,7 @@ package final class Workers: Sendable {
 
     package func worker<Kind: Worker>(_: Kind.Type, _ context: BrokerServices) -> Kind {
         contents.withLock { contents in
-            if let known = contents.all.lazy.compactMap({ $0 as? Kind }).first { return known }
+            if let existingWorker = contents.all.lazy.compactMap({ $0 as? Kind }).first { return existingWorker }
             let worker = Kind(context)
             if contents.isClosed { worker.close() }
             contents.all.append(worker)

@@ -29,15 +29,18 @@ package struct ChoiceMenu: PanelDialog {
 
     package func handle(_ key: Key, _ state: any PanelContext) -> [PanelEffect] {
         if key.closesMenu { return [.dialog(nil)] }
-        if let place = key == .enter ? cursor : choices.firstIndex(where: { $0.mark == key.shortName }) {
-            return [.dialog(nil)] + choose(place, state)
-        }
+        let chosenIndex = key == .enter ? cursor : choices.firstIndex { $0.mark == key.shortName }
+        if let chosenIndex { return [.dialog(nil)] + choose(chosenIndex, state) }
         var next = self
-        next.cursor = (key == self.key ? .down : key).move(cursor, inMenuOf: choices.count) ?? cursor
+        let movementKey = key == self.key ? .down : key
+        next.cursor = movementKey.move(cursor, inMenuOf: choices.count) ?? cursor
         return [.dialog(next)]
     }
 
     package func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
-        canvas.putDialog(title, choices.enumerated().map { .choice($1.mark, $1.text, isFocused: $0 == cursor) })
+        let lines: [DialogLine] = choices.enumerated().map { index, choice in
+            .choice(choice.mark, choice.text, isFocused: index == cursor)
+        }
+        canvas.putDialog(title, lines)
     }
 }

@@ -24,15 +24,15 @@ extension Form {
             }
             guard arguments[name] == nil else { throw Problem(field, "\(name) appears twice") }
             rest = rest.dropFirst(name.count + 1)
-            let typed = String(firstValue(of: rest))
-            rest = rest.dropFirst(typed.count).drop { $0 == " " }
+            let valueText = String(firstValue(of: rest))
+            rest = rest.dropFirst(valueText.count).drop { $0 == " " }
             let kind = known.kinds[name]
-            guard let value = value(typed, isText: kind?.isText == true) else {
-                throw Problem(field, "\(name): \(typed) is not valid JSON")
+            guard let value = value(valueText, isText: kind?.isText == true) else {
+                throw Problem(field, "\(name): \(valueText) is not valid JSON")
             }
-            if let wanted = kind?.refusal(of: value) { throw Problem(field, "\(name): '\(typed)' is \(wanted)") }
-            if kind == nil, let meant = known.meant(by: name, value: value) {
-                throw Problem(field, "unknown name \(name). Did you mean \(meant)?")
+            if let refusal = kind?.refusal(of: value) { throw Problem(field, "\(name): '\(valueText)' is \(refusal)") }
+            if kind == nil, let suggestion = known.meant(by: name, value: value) {
+                throw Problem(field, "unknown name \(name). Did you mean \(suggestion)?")
             }
             arguments[name] = value
         }
@@ -51,6 +51,7 @@ extension Form {
     /// Formats arguments as `name=value` pairs, sorted by name. ``arguments(_:field:known:)`` parses this format.
     package static func text(of arguments: [String: JSONValue]) -> String {
         arguments.sorted { $0.key < $1.key }.map { name, value in
+            // Leave out the quotes only if the text would be parsed back as the same string.
             if case .string(let text) = value, Field.holds(text), !text.isEmpty, !text.contains(" "),
                 self.value(text, isText: false) == value
             {

@@ -37,10 +37,10 @@ extension Form {
     /// Whether this form would send `mutation` if it were filled in with `others`. Comparing titles is not enough,
     /// because two vhosts may have objects with the same name.
     package func sends(_ mutation: Mutation, with others: [Field]) -> Bool {
-        guard others.map(\.key) == fields.map(\.key), case .change(let own)? = try? make(others) else {
+        guard others.map(\.key) == fields.map(\.key), case .change(let formMutation)? = try? make(others) else {
             return false
         }
-        return own == mutation
+        return formMutation == mutation
     }
 
     /// Names and routing keys are AMQP short strings, which hold at most this many bytes.

@@ -189,12 +189,15 @@ extension Form {
             guard let names, case .text(let field) = value, field.cursor == field.text.count else { return [] }
             let beginning = typed.beginning
             // Names that differ in their bytes are different names, even if Unicode considers them equal.
-            var seen: Set<[UInt8]> = []
-            let found = names.candidates(beginning, fields, monitor).filter { name in
+            var seenNames: Set<[UInt8]> = []
+            let matchingNames = names.candidates(beginning, fields, monitor).filter { name in
                 let matches = beginning.isEmpty || name.contains(beginning)
-                return matches && !name.isEmpty && Self.holds(name) && seen.insert(Array(name.utf8)).inserted
-            }.sorted { (beginning.isEmpty ? 0 : $0.count, $0) < (beginning.isEmpty ? 0 : $1.count, $1) }
-            return found.filter { $0.hasPrefix(beginning) } + found.filter { !$0.hasPrefix(beginning) }
+                return matches && !name.isEmpty && Self.holds(name) && seenNames.insert(Array(name.utf8)).inserted
+            }
+            // If nothing was typed, the order is alphabetical.
+            func sortKey(_ name: String) -> (Int, String) { (beginning.isEmpty ? 0 : name.count, name) }
+            let sortedNames = matchingNames.sorted { sortKey($0) < sortKey($1) }
+            return sortedNames.filter { $0.hasPrefix(beginning) } + sortedNames.filter { !$0.hasPrefix(beginning) }
         }
 
         /// Inserts the first completion or, if the field already shows one of them, the next one.

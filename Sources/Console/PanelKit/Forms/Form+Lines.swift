@@ -7,16 +7,18 @@ import WarrenTerminal
 extension Form {
     /// How many lines of a long text are shown at a time.
     private static let maxFieldLines = 6
+    /// How many lines of a long text are shown above the line with the cursor, if the text allows it.
+    private static let linesAboveCursor = 2
 
     /// The keys that work in the focused field or button.
     package var hints: [KeyHint] {
-        let edit: [KeyHint] =
+        let editHints: [KeyHint] =
             switch focused?.value {
             case .choice, .flag: [("space", "change")]
             default: focused?.names == nil ? [] : [("→", "complete")]
             }
-        let enter = focus == cancel ? "cancel" : verb
-        return [("esc", "cancel"), ("tab", "next"), ("enter", enter)] + edit
+        let enterLabel = focus == cancel ? "cancel" : verb
+        return [("esc", "cancel"), ("tab", "next"), ("enter", enterLabel)] + editHints
     }
 
     /// The form's lines for a dialog of the given width. The number of lines does not depend on the focus, so that the
@@ -27,8 +29,8 @@ extension Form {
             lines = TextWidth.wrap(text, width).map { .text($0, refusal == nil ? .warning : .critical) } + [.empty]
         }
         let labelWidth = max(DialogLine.labelWidth, (fields.map { TextWidth.of($0.label) }.max() ?? 0) + 1)
-        lines += fields.enumerated().flatMap {
-            self.lines(of: $1, isFocused: $0 == focus, labelWidth: labelWidth, width: width)
+        lines += fields.enumerated().flatMap { index, field in
+            self.lines(of: field, isFocused: index == focus, labelWidth: labelWidth, width: width)
         }
         let problem = problem
         lines += notes(wasTried ? problem : nil, monitor, width: width)
@@ -40,17 +42,22 @@ extension Form {
         return lines
     }
 
+    /// The lines of one field. Only a text with several lines takes more than one.
     private func lines(of field: Field, isFocused: Bool, labelWidth: Int, width: Int) -> [DialogLine] {
         // Pad the label to one column less, because a space is added after it.
         let label = TextWidth.padRight(field.label, labelWidth - 1)
         switch field.value {
         case .text(let text):
-            // A long text shows only the lines around the cursor, each with its line number.
-            let (all, cursor) = (field.isSecret ? text.masked : text).lines
-            let first = max(0, min(cursor - 2, all.count - Self.maxFieldLines))
-            return all.enumerated().dropFirst(first).prefix(Self.maxFieldLines).map { place, line in
-                let name = place == first ? label : TextWidth.padLeft("\(place + 1)", labelWidth - 1)
-                return .field(name + " ", line, isFocused: isFocused && place == cursor, width: width - labelWidth)
+            let (textLines, cursorLineIndex) = (field.isSecret ? text.masked : text).lines
+            // A long text shows only the lines around the cursor.
+            let maxFirstIndex = textLines.count - Self.maxFieldLines
+            let firstIndex = max(0, min(cursorLineIndex - Self.linesAboveCursor, maxFirstIndex))
+            let visibleLines = textLines.enumerated().dropFirst(firstIndex).prefix(Self.maxFieldLines)
+            return visibleLines.map { index, line in
+                // The first visible line starts with the label, and the others start with their line numbers.
+                let margin = index == firstIndex ? label : TextWidth.padLeft("\(index + 1)", labelWidth - 1)
+                let hasCursor = isFocused && index == cursorLineIndex
+                return .field(margin + " ", line, isFocused: hasCursor, width: width - labelWidth)
             }
         case .choice: return [.choice(label, "‹ \(field.text) ›", isFocused: isFocused)]
         case .flag(let isOn): return [.choice(label, DialogLine.check(isOn), isFocused: isFocused)]
@@ -70,9 +77,12 @@ extension Form {
             lines.append(.text(TextWidth.cutEnd("→ " + completions.prefix(width).joined(separator: "  "), width), .key))
         }
         // Pad to the height of the tallest notes of any field, so that the dialog keeps its size when the focus moves.
-        let tallest = fields.map { field in
-            (field.hint.map { TextWidth.wrap($0, width).count } ?? 0) + (field.names == nil ? 0 : 1)
+        let noteHeights = fields.map { field in
+            let hintLineCount = field.hint.map { TextWidth.wrap($0, width).count } ?? 0
+            let completionLineCount = field.names == nil ? 0 : 1
+            return hintLineCount + completionLineCount
         }
-        return [.empty] + lines + Array(repeating: .empty, count: max(0, (tallest.max() ?? 0) - lines.count))
+        let paddingCount = max(0, (noteHeights.max() ?? 0) - lines.count)
+        return [.empty] + lines + Array(repeating: .empty, count: paddingCount)
     }
 }

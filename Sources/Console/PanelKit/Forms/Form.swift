@@ -101,11 +101,13 @@ package struct Form: Sendable {
 
     /// Handles a key press. Enter does not submit the form until it has been open for `Duration.confirmDelay`.
     package mutating func press(_ key: Key, _ monitor: MonitorState, at now: Duration) -> Outcome {
+        // In a text with several lines, the arrows move between those lines before they leave the field.
         if key == .up || key == .down, focused != nil, fields[focus].moveLine(key) { return .stays }
+        let controlCount = submit + 1
         switch key {
         case .escape, .control("c"): return .cancelled
-        case .tab, .down: focus = (focus + 1) % (submit + 1)
-        case .backTab, .up: focus = (focus + submit) % (submit + 1)
+        case .tab, .down: focus = (focus + 1) % controlCount
+        case .backTab, .up: focus = (focus - 1 + controlCount) % controlCount
         case .enter: return enter(at: now)
         case .left where focus == submit: focus = cancel
         case .right where focus == cancel: focus = submit
@@ -118,9 +120,10 @@ package struct Form: Sendable {
         return .stays
     }
 
+    /// Updates the choices that are derived from other fields.
     private mutating func follow() {
-        let before = fields
-        for place in fields.indices { fields[place].follow(before) }
+        let currentFields = fields
+        for index in fields.indices { fields[index].follow(currentFields) }
     }
 
     private mutating func enter(at now: Duration) -> Outcome {
@@ -149,12 +152,12 @@ package struct Form: Sendable {
         form.refusal = reason
         form.openedAt = now
         // The broker's reason often names the argument that it rejected, so focus the field that has that argument.
-        form.focus =
-            fields.lastIndex { field in
-                field.text.split(separator: " ").contains { word in
-                    word.contains("=") && reason?.contains(word.prefix { $0 != "=" }) == true
-                }
-            } ?? 0
+        func hasRejectedArgument(_ field: Field) -> Bool {
+            let arguments = field.text.split(separator: " ").filter { $0.contains("=") }
+            let names = arguments.map { argument in argument.prefix { $0 != "=" } }
+            return names.contains { reason?.contains($0) == true }
+        }
+        form.focus = fields.lastIndex(where: hasRejectedArgument) ?? 0
         return form
     }
 }

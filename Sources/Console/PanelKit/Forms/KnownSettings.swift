@@ -81,21 +81,21 @@ package struct KnownSettings: Sendable {
     /// The known name that the user probably meant by an unknown name: one that differs only by `x-`, by underscores or
     /// by a typo. This check matters because brokers silently ignore an argument that they do not know.
     func meant(by name: String, value: JSONValue) -> String? {
-        let plain = name.lowercased().replacing("_", with: "-")
+        let normalizedName = name.lowercased().replacing("_", with: "-")
         // A binding's other arguments are header names, so "match" and "x-batch" are not typos.
-        if let match = kinds["x-match"] {
-            let isMeant = plain.hasPrefix("x-") && match.refusal(of: value) == nil
-            return isMeant ? Spelling.nearest(to: plain, among: kinds.keys) : nil
+        if let matchKind = kinds["x-match"] {
+            let looksLikeMatchArgument = normalizedName.hasPrefix("x-") && matchKind.refusal(of: value) == nil
+            return looksLikeMatchArgument ? Spelling.nearest(to: normalizedName, among: kinds.keys) : nil
         }
-        let forms = [plain, "x-" + plain, String(plain.trimmingPrefix("x-"))]
-        return forms.first { kinds[$0] != nil }
-            ?? forms.compactMap { Spelling.nearest(to: $0, among: kinds.keys) }.first
+        let spellings = [normalizedName, "x-" + normalizedName, String(normalizedName.trimmingPrefix("x-"))]
+        return spellings.first { kinds[$0] != nil }
+            ?? spellings.compactMap { Spelling.nearest(to: $0, among: kinds.keys) }.first
     }
 
     /// A hint that names the unit of the setting being typed at the end of `text`; nil if that setting has no unit.
     @Sendable private func unit(of text: String) -> String? {
-        let name = String(
-            (text.split(separator: " ", omittingEmptySubsequences: false).last ?? "").prefix { $0 != "=" })
+        let lastWord = text.split(separator: " ", omittingEmptySubsequences: false).last ?? ""
+        let name = String(lastWord.prefix { $0 != "=" })
         if case .number(_, let unit?)? = kinds[name] { return "\(name) is in \(unit)" }
         return nil
     }

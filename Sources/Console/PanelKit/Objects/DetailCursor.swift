@@ -19,18 +19,18 @@ package struct DetailCursor: Sendable {
     /// Moves the selection by `step` lines, stopping at the first or the last line. Only a line with a link is
     /// highlighted, so a single step goes to the next such line on the screen, or scrolls if there is none.
     package mutating func move(by step: Int, in lines: [ObjectDetail.Line], height: Int) {
-        var wanted = line.addingReportingOverflow(step).partialValue
+        var targetLine = line.addingReportingOverflow(step).partialValue
         if abs(step) == 1 {
-            let first = top(height: height, count: lines.count)
-            while (first..<min(first + height, lines.count)).contains(wanted), lines[wanted].link == nil {
-                wanted += step
+            let firstVisible = top(height: height, count: lines.count)
+            let visibleLines = firstVisible..<min(firstVisible + height, lines.count)
+            while visibleLines.contains(targetLine), lines[targetLine].link == nil {
+                targetLine += step
             }
             // Stay on a selected link if there are no more links in this direction and nothing to scroll to.
-            guard lines.indices.contains(wanted) || !lines.indices.contains(line) || lines[line].link == nil else {
-                return
-            }
+            let isOnLink = lines.indices.contains(line) && lines[line].link != nil
+            if isOnLink, !lines.indices.contains(targetLine) { return }
         }
-        select(line: wanted, in: lines, height: height)
+        select(line: targetLine, in: lines, height: height)
     }
 
     /// Moves to the next or the previous section, wrapping around at the ends.
@@ -38,11 +38,13 @@ package struct DetailCursor: Sendable {
         let heads = lines.indices.filter { if case .head = lines[$0] { true } else { false } }
         guard !heads.isEmpty else { return }
         // The current section is the one with the last heading at or above the selected line.
-        let here = heads.lastIndex { $0 <= line }
-        let next = here.map { ($0 + step + heads.count) % heads.count } ?? (step > 0 ? 0 : heads.count - 1)
-        select(line: heads[next] + (heads[next] + 1 < lines.count ? 1 : 0), in: lines, height: height)
+        let currentSection = heads.lastIndex { $0 <= line }
+        let nextSection =
+            currentSection.map { ($0 + step + heads.count) % heads.count } ?? (step > 0 ? 0 : heads.count - 1)
+        let headingLine = heads[nextSection]
+        select(line: min(headingLine + 1, lines.count - 1), in: lines, height: height)
         // Scroll the section to the top of the screen, if enough lines follow it.
-        top = min(heads[next], max(0, lines.count - height))
+        top = min(headingLine, max(0, lines.count - height))
     }
 
     private mutating func select(line wanted: Int, in lines: [ObjectDetail.Line], height: Int) {
@@ -55,8 +57,9 @@ package struct DetailCursor: Sendable {
     /// the settings of one policy, so the nearest is chosen. If no line has the link, ``link`` is cleared.
     package mutating func settle(_ lines: [ObjectDetail.Line]) {
         guard let link else { return }
-        let places = lines.indices.filter { lines[$0].link == link }
-        if let place = places.min(by: { abs($0 - line) < abs($1 - line) }) { line = place } else { self.link = nil }
+        let linesWithLink = lines.indices.filter { lines[$0].link == link }
+        let nearestLine = linesWithLink.min { abs($0 - line) < abs($1 - line) }
+        if let nearestLine { line = nearestLine } else { self.link = nil }
     }
 
     /// The first line to show in a window of `height` lines, so that the selected one is visible.

@@ -17,13 +17,14 @@ extension MonitorState {
         case .otherUsers: return ownerOfTotals.map { "only for user \($0)" }
         case .otherVhosts:
             guard wantedQueues.vhost == nil, let vhosts = vhosts.value else { return nil }
-            let closed = vhosts.filter(\.isClosed).map(\.name)
-            guard let first = closed.first else {
+            let closedVhosts = vhosts.filter(\.isClosed).map(\.name)
+            guard let first = closedVhosts.first else {
                 // Without the tag 'monitoring' the broker does not name the other vhosts.
                 return vhosts.isEmpty
                     ? "no permission in any vhost" : ownerOfTotals.map { "only the vhosts of user \($0)" }
             }
-            return "no permission in vhost \(first)" + (closed.count == 1 ? "" : " and \(closed.count - 1) more")
+            return "no permission in vhost \(first)"
+                + (closedVhosts.count == 1 ? "" : " and \(closedVhosts.count - 1) more")
         }
     }
 

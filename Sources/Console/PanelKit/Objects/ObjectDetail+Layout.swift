@@ -64,9 +64,9 @@ extension ObjectDetail {
         var start = 0
         while start < lines.count {
             let limit = min(start + height, lines.count)
-            let blank = limit == lines.count ? nil : (start + 1...limit).last { lines[$0] == .empty }
-            columns.append(start..<(blank ?? limit))
-            start = blank.map { $0 + 1 } ?? limit
+            let lastBlankLine = limit == lines.count ? nil : (start + 1...limit).last { lines[$0] == .empty }
+            columns.append(start..<(lastBlankLine ?? limit))
+            start = lastBlankLine.map { $0 + 1 } ?? limit
         }
         return columns
     }

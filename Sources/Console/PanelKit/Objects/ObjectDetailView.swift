@@ -4,41 +4,42 @@ package import WarrenTerminal
 /// Draws everything that is known of one object, a screen at a time, and its charts below.
 package enum ObjectDetailView {
     package static func draw(_ ref: ObjectRef, _ state: any PanelContext, _ canvas: inout Canvas) {
-        let whole = Rect(canvas.size)
+        let panelArea = Rect(canvas.size)
         let detail = state.openDetail
         var box = TitledBox("\(ref.noun) \(detail?.title ?? ref.name)", isFocused: true)
         guard let detail else {
             let isLoading = state.list.listing?.freshness(state).sampledAt == nil
-            let missing = "Not found, or hidden from this user. \(state.keyName(of: .back)) goes back."
-            box.drawBorder(in: whole, &canvas)
-            let words = RowDescription(text: state.problem ?? (isLoading ? "Loading …" : missing), role: .dim)
-            words.draw(in: TitledBox.inside(whole), &canvas)
+            let notFoundText = "Not found, or hidden from this user. \(state.keyName(of: .back)) goes back."
+            box.drawBorder(in: panelArea, &canvas)
+            let words = RowDescription(text: state.problem ?? (isLoading ? "Loading …" : notFoundText), role: .dim)
+            words.draw(in: TitledBox.inside(panelArea), &canvas)
             return
         }
         var charts = state.charts(of: ref)
-        var area = whole.top(boxHeight(detail, hasCharts: !charts.isEmpty, canvas.size))
-        let hasRowsBeyondCharts = state.isTall && whole.rows - area.rows > TimeChart.maxRows
+        var boxArea = panelArea.top(boxHeight(detail, hasCharts: !charts.isEmpty, canvas.size))
+        let hasRowsBeyondCharts = state.isTall && panelArea.rows - boxArea.rows > TimeChart.maxRows
         if charts.isEmpty || hasRowsBeyondCharts {
-            area = RelatedObjects.fill(whole, under: neededRows(detail, in: whole.size), state, &canvas) {
+            boxArea = RelatedObjects.fill(panelArea, under: neededRows(detail, in: panelArea.size), state, &canvas) {
                 state.relatedObjects(of: ref).with(charts)
             }
             charts = []
         }
-        let inside = TitledBox.inside(area)
-        let count = detail.columnCount(width: inside.columns)
+        let inside = TitledBox.inside(boxArea)
+        let columnCount = detail.columnCount(width: inside.columns)
         var columns = detail.columns(width: inside.columns, maxRows: inside.rows)
-        if detail.lines.count > inside.rows * count {
-            let top = state.list.detail.top(height: inside.rows * count, count: detail.lines.count)
-            columns = ObjectDetail.columns(of: top..<detail.lines.count, height: max(1, inside.rows), count: count)
+        if detail.lines.count > inside.rows * columnCount {
+            let top = state.list.detail.top(height: inside.rows * columnCount, count: detail.lines.count)
+            columns = ObjectDetail.columns(
+                of: top..<detail.lines.count, height: max(1, inside.rows), count: columnCount)
         }
-        let hidden = detail.lines.count - (columns.last?.upperBound ?? 0)
-        if hidden > 0 {
-            box.note = "\(hidden) more"
+        let hiddenCount = detail.lines.count - (columns.last?.upperBound ?? 0)
+        if hiddenCount > 0 {
+            box.note = "\(hiddenCount) more"
             box.noteRole = .key
         }
-        box.drawBorder(in: area, &canvas)
+        box.drawBorder(in: boxArea, &canvas)
         draw(detail, columns, selected: state.isSnapshot ? nil : state.list.detail.line, state, in: inside, &canvas)
-        TimeChart.draw(charts, state, in: whole.below(area.rows), &canvas)
+        TimeChart.draw(charts, state, in: panelArea.below(boxArea.rows), &canvas)
     }
 
     /// Draws lines of a detail in columns.
@@ -46,11 +47,12 @@ package enum ObjectDetailView {
         _ detail: ObjectDetail, _ columns: [Range<Int>], selected: Int? = nil, _ state: any PanelContext, in area: Rect,
         _ canvas: inout Canvas
     ) {
-        let step = (area.columns + ObjectDetail.columnGap) / detail.columnCount(width: area.columns)
+        let columnStride = (area.columns + ObjectDetail.columnGap) / detail.columnCount(width: area.columns)
         for (place, indices) in columns.enumerated() {
             for (row, index) in zip(area.row..<area.endRow, indices) {
                 let line = Rect(
-                    column: area.column + place * step, row: row, columns: step - ObjectDetail.columnGap, rows: 1)
+                    column: area.column + place * columnStride, row: row,
+                    columns: columnStride - ObjectDetail.columnGap, rows: 1)
                 draw(
                     detail.lines[index], isOld: state.showsOldFigures, isSelected: index == selected, in: line, &canvas)
             }
@@ -88,9 +90,9 @@ package enum ObjectDetailView {
     /// least a quarter of the height, and on a short panel only the rows that the lines do not need.
     private static func boxHeight(_ detail: ObjectDetail, hasCharts: Bool, _ size: Size) -> Int {
         guard hasCharts else { return size.rows }
-        let most = size.rows < 24 ? size.rows : size.rows - size.rows / 4
-        let needed = neededRows(detail, in: Size(columns: size.columns, rows: most))
-        return size.rows - needed < TimeChart.minRows ? size.rows : needed
+        let maxHeight = size.rows < 24 ? size.rows : size.rows - size.rows / 4
+        let neededHeight = neededRows(detail, in: Size(columns: size.columns, rows: maxHeight))
+        return size.rows - neededHeight < TimeChart.minRows ? size.rows : neededHeight
     }
 
     /// The height of a box, including its border, that shows as many lines of the detail as fit in `size`.

@@ -80,18 +80,19 @@ package struct ObjectList: Sendable {
         // Freezing applies only while the monitor still has the list. After that the rows are cleared, even if a dialog
         // is open.
         if frozen, listing.scope(state) != nil {
-            let fresh = Dictionary(loaded.map { ($0.ref, $0) }, uniquingKeysWith: { first, _ in first })
-            rows = rows.map { fresh[$0.ref] ?? $0 }
+            let freshRows = Dictionary(loaded.map { ($0.ref, $0) }, uniquingKeysWith: { first, _ in first })
+            rows = rows.map { freshRows[$0.ref] ?? $0 }
         } else {
             (rows, filterError) = listing.passing(loaded, preview ?? filter)
             listing.arranger.arrange(&rows, &order, listing, state.monitor)
-            if order ?? listing.firstOrder == listing.firstOrder, rows.contains(where: \.comesLast) {
+            let hasDefaultOrder = order == nil || order == listing.firstOrder
+            if hasDefaultOrder, rows.contains(where: \.comesLast) {
                 rows = rows.filter { !$0.comesLast } + rows.filter(\.comesLast)
             }
             // Urgent rows come first, in every sort order.
             if problemsOnly {
-                let urgent = rows.filter(\.isUrgent).sorted { $0.role == .critical && $1.role != .critical }
-                rows = urgent + rows.filter { $0.isProblem && !$0.isUrgent }
+                let urgentRows = rows.filter(\.isUrgent).sorted { $0.role == .critical && $1.role != .critical }
+                rows = urgentRows + rows.filter { $0.isProblem && !$0.isUrgent }
             }
             // Unmark the objects that are no longer listed. Otherwise an action would affect objects that the user
             // cannot see.
@@ -141,7 +142,9 @@ package struct ObjectList: Sendable {
     /// Selects the row of an object, and returns whether it is listed.
     @discardableResult
     package mutating func select(_ ref: ObjectRef) -> Bool {
-        rows.firstIndex { $0.ref == ref }.map { select(row: $0) } != nil
+        guard let row = rows.firstIndex(where: { $0.ref == ref }) else { return false }
+        select(row: row)
+        return true
     }
 
     /// Keeps the selected object selected when rows move, because the user is working with it.
@@ -188,9 +191,10 @@ package struct ObjectList: Sendable {
 
     /// Marks everything from the last mark to the selection.
     package mutating func markRange() {
-        guard let from = rows.firstIndex(where: { $0.ref == markedFrom ?? selection }) else { return }
+        let anchor = markedFrom ?? selection
+        guard let anchorRow = rows.firstIndex(where: { $0.ref == anchor }) else { return }
         keepSelection()
-        marks.formUnion(rows[min(from, cursor)...max(from, cursor)].map(\.ref))
+        marks.formUnion(rows[min(anchorRow, cursor)...max(anchorRow, cursor)].map(\.ref))
         markedFrom = selection
     }
 

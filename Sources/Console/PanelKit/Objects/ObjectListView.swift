@@ -12,9 +12,9 @@ package enum ObjectListView {
         let layout = state.listLayout
         let list = state.list
         drawBorder(listing, state, in: layout.box, &canvas)
-        (listing.drawTable ?? drawTable)(
-            list, state, layout.table, list.top(height: layout.rowCount),
-            list.rows.isEmpty || state.isSnapshot ? nil : list.cursor, &canvas)
+        let drawRows = listing.drawTable ?? drawTable
+        let selectedRow = list.rows.isEmpty || state.isSnapshot ? nil : list.cursor
+        drawRows(list, state, layout.table, list.top(height: layout.rowCount), selectedRow, &canvas)
         if list.rows.isEmpty { drawEmpty(listing, state, in: TitledBox.inside(layout.box).below(1), &canvas) }
         guard let area = layout.preview, let row = list.selectedRow else { return }
         let name = listing.columns.first(where: \.isName)?.text(row, .max) ?? row.ref.name
@@ -41,12 +41,13 @@ package enum ObjectListView {
         if !list.rows.isEmpty, let hidden = state.monitor.hidden(from: list.panel) { parts.append((hidden, .warning)) }
         // The parts that do not fit in the upper border move to the lower border.
         var widthLeft = box.columns - 4
-        let upper = parts.prefix { part in
+        let fittingCount = parts.prefix { part in
             widthLeft -= TextWidth.of(part.0) + 2
             return widthLeft >= 0
         }.count
-        canvas.putInBorder(Array(parts.prefix(max(1, upper))), column: 2, row: box.row, of: box)
-        canvas.putInBorder(Array(parts.dropFirst(max(1, upper))), column: 2, row: box.endRow - 1, of: box)
+        let upperCount = max(1, fittingCount)
+        canvas.putInBorder(Array(parts.prefix(upperCount)), column: 2, row: box.row, of: box)
+        canvas.putInBorder(Array(parts.dropFirst(upperCount)), column: 2, row: box.endRow - 1, of: box)
         guard !list.totals.isEmpty else { return }
         let totals = listing.arranger.totals(state) ?? (scope.isWhole ? "" : "this page: ") + list.totals
         canvas.putInCorner([totals], .text, of: box)
@@ -65,10 +66,10 @@ package enum ObjectListView {
         let width = min(40, box.columns / 2 - 4)
         canvas.put("/", .key, column: 2, row: box.row)
         canvas.put(field: field, column: 3, row: box.row, width: width)
-        let loaded = listing.scope(state)?.loaded ?? 0
+        let loadedCount = listing.scope(state)?.loaded ?? 0
         let matches =
             listing.arranger.matches(field.text, state.monitor)
-            ?? "\(state.list.rows.count.grouped) of \(loaded.grouped) loaded rows match"
+            ?? "\(state.list.rows.count.grouped) of \(loadedCount.grouped) loaded rows match"
         let error = filterError(field.text, state)
         canvas.putInBorder(
             [(error ?? matches, error == nil ? .dim : .critical)], column: 3 + width, row: box.row, of: box)
@@ -93,7 +94,7 @@ package enum ObjectListView {
 
     private static func drawEmpty(_ listing: Listing, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas)
     {
-        if let error = missing(listing, state) {
+        if let error = loadError(listing, state) {
             return RowDescription(text: error.message, role: .critical).draw(in: area, &canvas)
         }
         let words = RowDescription(text: emptyText(listing, state), role: .dim)
@@ -123,7 +124,7 @@ package enum ObjectListView {
     }
 
     /// The error to show in place of the list.
-    private static func missing(_ listing: Listing, _ state: any PanelContext) -> EndpointError? {
+    private static func loadError(_ listing: Listing, _ state: any PanelContext) -> EndpointError? {
         let freshness = listing.freshness(state)
         guard state.list.rows.isEmpty, let error = freshness.error else { return nil }
         return freshness.sampledAt == nil || error.isRefusal ? error : nil

@@ -36,50 +36,55 @@ package struct Preview {
         _ ref: ObjectRef, _ name: String, words: RowDescription?, _ state: any PanelContext, in area: Rect,
         _ canvas: inout Canvas
     ) {
-        var rest = area
+        var remainingArea = area
         var width = area.columns
         var minRows = 0
-        var beside: Aside?
+        var asideAtRight: Aside?
         if let aside, area.columns - aside.size.columns >= Self.minWidth, area.rows >= aside.size.rows {
-            beside = aside
+            asideAtRight = aside
             width = area.columns - aside.size.columns
             minRows = aside.size.rows
         } else if let aside, area.rows - aside.size.rows >= Self.sentenceRows {
-            rest = area.top(area.rows - aside.size.rows)
-            aside.draw(area.below(rest.rows), &canvas)
+            remainingArea = area.top(area.rows - aside.size.rows)
+            aside.draw(area.below(remainingArea.rows), &canvas)
         }
-        let shown = detail?.wrapped(to: width - 4) ?? ObjectDetail()
-        var sentence = words?.lines(width: width - 4, limit: min(4, rest.rows - 2)) ?? []
+        let wrappedDetail = detail?.wrapped(to: width - 4) ?? ObjectDetail()
+        var sentence = words?.lines(width: width - 4, limit: min(4, remainingArea.rows - 2)) ?? []
         var charts = charts.filter(\.hasValues)
         // Charts may take the lower half of the area.
-        let visible = Size(columns: width - 4, rows: (charts.isEmpty ? rest.rows : rest.rows / 2) - 2)
-        if let words, shown.says(words.text, within: visible) { sentence = [] }
+        let visibleSize = Size(
+            columns: width - 4, rows: (charts.isEmpty ? remainingArea.rows : remainingArea.rows / 2) - 2)
+        if let words, wrappedDetail.says(words.text, within: visibleSize) { sentence = [] }
 
-        let detailRows = shown.columns(width: width - 4, maxRows: rest.rows).map(\.count).max() ?? 0
+        let detailRows = wrappedDetail.columns(width: width - 4, maxRows: remainingArea.rows).map(\.count).max() ?? 0
         let gap = sentence.isEmpty || detailRows == 0 ? 0 : 1
-        let needed = 2 + sentence.count + gap + detailRows
-        if state.isTall, rest.rows - max(minRows, needed) > (charts.isEmpty ? 0 : TimeChart.maxRows) {
-            rest = RelatedObjects.fill(rest, under: max(minRows, 3, needed), state, &canvas) {
+        let neededRows = 2 + sentence.count + gap + detailRows
+        let spareRows = remainingArea.rows - max(minRows, neededRows)
+        if state.isTall, spareRows > (charts.isEmpty ? 0 : TimeChart.maxRows) {
+            remainingArea = RelatedObjects.fill(remainingArea, under: max(minRows, 3, neededRows), state, &canvas) {
                 state.relatedObjects(of: ref).with(charts)
             }
             charts = []
         }
         // Charts get the rows that the lines do not need. If the detail is long, they get half of the area, or a
         // quarter of a tall one.
-        let most = state.isTall ? rest.rows - max(TimeChart.minRows, rest.rows / 4) : rest.rows / 2
-        var height = max(minRows, 3, 2 + sentence.count, min(needed, most))
-        if charts.isEmpty || rest.rows - height < TimeChart.minRows { height = rest.rows }
-        TimeChart.draw(charts, state, in: rest.below(height), &canvas)
-        beside?.draw(Rect(column: width, row: rest.row, columns: area.columns - width, rows: height), &canvas)
+        let maxRows =
+            state.isTall ? remainingArea.rows - max(TimeChart.minRows, remainingArea.rows / 4) : remainingArea.rows / 2
+        var height = max(minRows, 3, 2 + sentence.count, min(neededRows, maxRows))
+        if charts.isEmpty || remainingArea.rows - height < TimeChart.minRows { height = remainingArea.rows }
+        TimeChart.draw(charts, state, in: remainingArea.below(height), &canvas)
+        asideAtRight?.draw(
+            Rect(column: width, row: remainingArea.row, columns: area.columns - width, rows: height), &canvas)
 
-        let box = Rect(column: rest.column, row: rest.row, columns: width, rows: height)
+        let box = Rect(column: remainingArea.column, row: remainingArea.row, columns: width, rows: height)
         let inside = TitledBox.inside(box)
         for (row, text) in zip(inside.row..., sentence) {
             canvas.put(text, words?.role ?? .text, column: inside.column, row: row)
         }
-        let hidden = draw(shown, state, in: inside.below(sentence.count + (height >= needed ? gap : 0)), &canvas)
-        let more = "\(state.keyName(of: .open)) shows \(hidden) more \(hidden == 1 ? "line" : "lines")"
-        TitledBox(detail?.title ?? name, note: hidden > 0 && !state.isSnapshot ? more : nil)
+        let hiddenCount = draw(
+            wrappedDetail, state, in: inside.below(sentence.count + (height >= neededRows ? gap : 0)), &canvas)
+        let moreHint = "\(state.keyName(of: .open)) shows \(hiddenCount) more \(hiddenCount == 1 ? "line" : "lines")"
+        TitledBox(detail?.title ?? name, note: hiddenCount > 0 && !state.isSnapshot ? moreHint : nil)
             .drawBorder(in: box, &canvas)
     }
 
@@ -94,7 +99,9 @@ package struct Preview {
             columns[columns.count - 1] = last.dropLast()
         }
         ObjectDetailView.draw(detail, columns, state, in: area, &canvas)
-        return detail.lines.count - (columns.last?.upperBound ?? 0) + (columns.first?.lowerBound ?? 0)
+        let hiddenAbove = columns.first?.lowerBound ?? 0
+        let hiddenBelow = detail.lines.count - (columns.last?.upperBound ?? 0)
+        return hiddenAbove + hiddenBelow
     }
 }
 

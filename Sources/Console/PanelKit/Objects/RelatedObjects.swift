@@ -22,10 +22,10 @@ package struct RelatedObjects {
                     return RowDescription(text: empty, role: .dim).draw(in: TitledBox.inside(box), &canvas)
                 }
                 let area = Rect(column: box.column + 1, row: box.row + 1, columns: box.columns - 3, rows: box.rows - 2)
-                let shown = items.prefix(area.rows - 1).map(row)
+                let visibleItems = items.prefix(area.rows - 1).map(row)
                 let columns = columns.filter(\.isShown)
-                Table(columns, longestCells: Table.longestCells(of: shown, in: columns))
-                    .draw(shown, in: area, isOld: isOld, &canvas)
+                Table(columns, longestCells: Table.longestCells(of: visibleItems, in: columns))
+                    .draw(visibleItems, in: area, isOld: isOld, &canvas)
             }
         }
 
@@ -71,8 +71,8 @@ package struct RelatedObjects {
         TimeChart.draw(charts, state, in: area.below(needed).top(chartRows), &canvas)
         for (place, list) in related.lists.enumerated() {
             // A long list leaves a fair share of the rows to the lists after it.
-            let later = related.lists.dropFirst(place + 1)
-            let reservedRows = later.reduce(0) { $0 + min($1.wantedRows, rest.rows / (later.count + 1)) }
+            let laterLists = related.lists.dropFirst(place + 1)
+            let reservedRows = laterLists.reduce(0) { $0 + min($1.wantedRows, rest.rows / (laterLists.count + 1)) }
             let rows = min(list.wantedRows, max(rest.rows - reservedRows, min(rest.rows, minRows)))
             guard rows >= min(list.wantedRows, minRows) else { break }
             list.draw(in: rest.top(rows), isOld: state.showsOldFigures, &canvas)

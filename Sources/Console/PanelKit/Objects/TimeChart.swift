@@ -63,15 +63,15 @@ package struct TimeChart {
             Plot(chart.series.map { $0.line(state.viewedAt, axis.span) }, chart.series.first?.unit ?? .count)
         }
         let maxCharts = area.rows < minRows ? 0 : area.columns / minColumns
-        let changing = plots.indices.filter { !plots[$0].isConstant }.prefix(maxCharts)
-        var others = plots.indices.filter { !changing.contains($0) }.flatMap { plots[$0].figures }[...]
-        guard !changing.isEmpty else { return drawFigures(Array(others), of: owner, in: area, &canvas) }
+        let chartedIndices = plots.indices.filter { !plots[$0].isConstant }.prefix(maxCharts)
+        var unchartedFigures = plots.indices.filter { !chartedIndices.contains($0) }.flatMap { plots[$0].figures }[...]
+        guard !chartedIndices.isEmpty else { return drawFigures(Array(unchartedFigures), of: owner, in: area, &canvas) }
         let hasKey = queue != nil && !state.isSnapshot && state.refusal(of: .chartSpan) == nil
         let key = hasKey ? state.keyName(of: .chartSpan) : nil
-        for (place, index) in changing.enumerated() {
-            let box = area.top(maxRows).share(place, of: changing.count)
+        for (place, index) in chartedIndices.enumerated() {
+            let box = area.top(maxRows).share(place, of: chartedIndices.count)
             let title = place == 0 ? owner ?? charts[index].title : charts[index].title
-            let note = takeNote(from: &others, width: box.columns - 6)
+            let note = takeNote(from: &unchartedFigures, width: box.columns - 6)
             TitledBox(title, count: axis.span.rawValue, key: key, note: note).drawBorder(in: box, &canvas)
             plots[index].draw(in: TitledBox.inside(box), axis: axis, &canvas)
             if state.showsOldFigures { canvas.restyle(TitledBox.inside(box), .stale) }

@@ -25,7 +25,7 @@ enum Degradation {
 
     static func ascii(_ scalar: Unicode.Scalar) -> Unicode.Scalar {
         if scalar.value < 0x80 { return scalar }
-        if let known = signs[scalar] { return known }
+        if let replacement = signs[scalar] { return replacement }
         switch scalar.value {
         case 0x2800: return " "
         case 0x2801...0x28FF: return braille(scalar, lower: "_", upper: "-", both: "|")

@@ -54,7 +54,9 @@ package struct Frame: Hashable, Sendable {
                 set(Cell(glyph: glyph, width: UInt8(truncatingIfNeeded: width), style: style), pen, row)
             } else {
                 // A wide character that is cut by an edge leaves a blank in its visible half.
-                for column in max(pen, 0)..<max(min(pen + width, end), max(pen, 0)) {
+                let visibleStart = max(pen, 0)
+                let visibleEnd = max(min(pen + width, end), visibleStart)
+                for column in visibleStart..<visibleEnd {
                     set(Cell(glyph: .space, width: 1, style: style), column, row)
                 }
             }
@@ -79,9 +81,9 @@ package struct Frame: Hashable, Sendable {
     package mutating func fill(_ area: Rect, with character: Character, style: Style) {
         var glyphs = GlyphSequence(String(character))
         let first = glyphs.next()
-        let cell = Cell(glyph: first?.width == 1 ? first?.glyph ?? .space : .space, width: 1, style: style)
-        let columns = max(area.column, 0)..<max(min(area.endColumn, size.columns), max(area.column, 0))
-        let rows = max(area.row, 0)..<max(min(area.endRow, size.rows), max(area.row, 0))
+        let glyph: Glyph = if let first, first.width == 1 { first.glyph } else { .space }
+        let cell = Cell(glyph: glyph, width: 1, style: style)
+        let (columns, rows) = clipped(area)
         for row in rows {
             for column in columns { set(cell, column, row) }
         }
@@ -89,8 +91,7 @@ package struct Frame: Hashable, Sendable {
 
     /// Changes how an area looks without changing its text, such as a selected row.
     package mutating func restyle(_ area: Rect, _ change: (inout Style) -> Void) {
-        let columns = max(area.column, 0)..<max(min(area.endColumn, size.columns), max(area.column, 0))
-        let rows = max(area.row, 0)..<max(min(area.endRow, size.rows), max(area.row, 0))
+        let (columns, rows) = clipped(area)
         for row in rows {
             for column in columns { change(&cells[row * size.columns + column].style) }
         }
@@ -138,13 +139,22 @@ package struct Frame: Hashable, Sendable {
     mutating func replaceGlyphs(keepsMarks: Bool, _ replacement: (Unicode.Scalar) -> Unicode.Scalar) {
         for index in cells.indices where cells[index].width > 0 {
             let base = cells[index].glyph.base
-            let new = replacement(base)
-            if new == base, keepsMarks || cells[index].glyph == Glyph(new) { continue }
+            let newBase = replacement(base)
+            if newBase == base, keepsMarks || cells[index].glyph == Glyph(newBase) { continue }
             let isWide = cells[index].width == 2
-            cells[index].glyph = Glyph(new)
+            cells[index].glyph = Glyph(newBase)
             cells[index].width = 1
             if isWide { blank(index + 1) }
         }
+    }
+
+    /// The columns and the rows of an area that lie inside the frame.
+    private func clipped(_ area: Rect) -> (columns: Range<Int>, rows: Range<Int>) {
+        let left = max(area.column, 0)
+        let top = max(area.row, 0)
+        let right = max(min(area.endColumn, size.columns), left)
+        let bottom = max(min(area.endRow, size.rows), top)
+        return (left..<right, top..<bottom)
     }
 
     private func contains(_ column: Int, _ row: Int) -> Bool {

@@ -53,12 +53,12 @@ package enum TextWidth {
         guard width > 0 else { return [] }
         var lines: [String] = []
         var line = ""
-        var used = 0
+        var lineWidth = 0
         for word in text.split(whereSeparator: \.isWhitespace) {
             let columns = of(word)
-            if !line.isEmpty, used + 1 + columns <= width {
+            if !line.isEmpty, lineWidth + 1 + columns <= width {
                 line += " " + (ofPlain(String(word)) == nil ? string(Array(GlyphSequence(word))[...]) : String(word))
-                used += 1 + columns
+                lineWidth += 1 + columns
                 continue
             }
             if !line.isEmpty { lines.append(line) }
@@ -70,7 +70,7 @@ package enum TextWidth {
                 rest = rest.dropFirst(max(head.count, 1))
             }
             line = string(rest)
-            used = of(line)
+            lineWidth = of(line)
             if lines.count >= limit { return Array(lines.prefix(limit)) }
         }
         if !line.isEmpty { lines.append(line) }

@@ -23,16 +23,18 @@ extension Key {
             self = .character(character)
             return
         }
-        let lower = name.lowercased()
-        if lower == "space" {
+        let lowercaseName = name.lowercased()
+        if lowercaseName == "space" {
             self = " "
-        } else if let known = Self.names.first(where: { $0.name == lower || $0.others.contains(lower) }) {
-            self = known.key
-        } else if lower.first == "f", let number = Int(lower.dropFirst()), (1...Self.highestFunction).contains(number),
-            lower == "f\(number)"
+        } else if let entry = Self.names.first(where: { $0.name == lowercaseName || $0.others.contains(lowercaseName) })
+        {
+            self = entry.key
+        } else if lowercaseName.first == "f", let number = Int(lowercaseName.dropFirst()),
+            (1...Self.highestFunction).contains(number),
+            lowercaseName == "f\(number)"
         {
             self = .function(number)
-        } else if let control = Self.control(named: lower) {
+        } else if let control = Self.control(named: lowercaseName) {
             self = control
         } else {
             return nil

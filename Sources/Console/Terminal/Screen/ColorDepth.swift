@@ -52,29 +52,29 @@ package enum ColorDepth: Int, Comparable, Sendable, CaseIterable {
             style.background = .default
             return style
         }
-        let wanted = style
+        let originalStyle = style
         style.foreground = nearest(style.foreground)
-        style.background = behind(style.background)
+        style.background = nearestBackground(style.background)
         guard self < .indexed256 else { return style }
         if case .indexed(let front) = style.foreground, case .indexed(let back) = style.background,
-            wanted.foreground != wanted.background
+            originalStyle.foreground != originalStyle.background
         {
             // With 8 colours, bright black is shown as bold black, which may look black: check it as black.
-            let shown = self == .ansi8 && front == 8 ? 0 : front
-            style.foreground = .indexed(Palette.legible(shown, on: back))
+            let effectiveFront = self == .ansi8 && front == 8 ? 0 : front
+            style.foreground = .indexed(Palette.legible(effectiveFront, on: back))
         }
         if self == .ansi8, case .indexed(let index) = style.foreground, index >= 8 {
             style.foreground = .indexed(index - 8)
             style.attributes.insert(.bold)
         }
         // With so few colours, two different backgrounds may become the same.
-        let stoodOut = wanted.background != plain && wanted.background != .default
-        if stoodOut, style.background == behind(plain) { style.attributes.insert(.reverse) }
+        let stoodOut = originalStyle.background != plain && originalStyle.background != .default
+        if stoodOut, style.background == nearestBackground(plain) { style.attributes.insert(.reverse) }
         return style
     }
 
     /// The nearest background available: with 8 colours there are no bright ones.
-    private func behind(_ color: Color) -> Color {
+    private func nearestBackground(_ color: Color) -> Color {
         let nearest = nearest(color)
         guard self == .ansi8, case .indexed(let index) = nearest, index >= 8 else { return nearest }
         return .indexed(index - 8)

@@ -59,16 +59,18 @@ struct ColorPairs {
     private mutating func pair(_ style: Style) -> Int32 {
         let foreground = Self.number(style.foreground)
         let background = Self.number(style.background)
+        // Pair 0 is predefined as the terminal's default colours.
         if foreground < 0, background < 0 { return 0 }
         let key = UInt64(UInt32(bitPattern: foreground)) << 32 | UInt64(UInt32(bitPattern: background))
-        if let known = pairs[key] { return known }
+        if let existingPair = pairs[key] { return existingPair }
         guard next < limit, init_extended_pair(next, foreground, background) == OK else {
             areExhausted = true
             return 0
         }
-        pairs[key] = next
+        let newPair = next
+        pairs[key] = newPair
         next += 1
-        return next - 1
+        return newPair
     }
 
     private static func number(_ color: Color) -> Int32 {

@@ -44,30 +44,30 @@ enum EmergencyRestore {
 
     /// Removes the handlers and frees the memory after the screen was closed.
     static func dismiss() {
-        guard let old = plan.pointee else { return }
+        guard let oldPlan = plan.pointee else { return }
         for trap in traps { warren_restore_signal(trap, formerActions + Int(trap)) }
         plan.pointee = nil
-        old.sequence.deallocate()
-        old.message.deallocate()
+        oldPlan.sequence.deallocate()
+        oldPlan.message.deallocate()
     }
 
     /// Restores the terminal if that is necessary. Safe in a signal handler.
     static func restoreNow() {
-        guard plan.pointee?.isArmed == true, let ready = plan.pointee else { return }
+        guard plan.pointee?.isArmed == true, let armedPlan = plan.pointee else { return }
         plan.pointee?.isArmed = false
-        ready.streams.silence(ready.output)
-        _ = write(ready.streams.terminal, ready.sequence.baseAddress, ready.sequence.count)
-        var settings = ready.settings
-        tcsetattr(ready.streams.terminal, TCSANOW, &settings)
-        ready.streams.undo()
+        armedPlan.streams.silence(armedPlan.output)
+        _ = write(armedPlan.streams.terminal, armedPlan.sequence.baseAddress, armedPlan.sequence.count)
+        var settings = armedPlan.settings
+        tcsetattr(armedPlan.streams.terminal, TCSANOW, &settings)
+        armedPlan.streams.undo()
     }
 
     /// The handler of a trap: restores the terminal, prints the message, and raises the signal again with its former
     /// action.
     private static func handle(_ signal: Int32) {
-        if plan.pointee?.isArmed == true, let ready = plan.pointee {
+        if plan.pointee?.isArmed == true, let armedPlan = plan.pointee {
             restoreNow()
-            _ = write(STDERR_FILENO, ready.message.baseAddress, ready.message.count)
+            _ = write(STDERR_FILENO, armedPlan.message.baseAddress, armedPlan.message.count)
         }
         warren_restore_signal(signal, formerActions + Int(signal))
         // The raised signal stays pending until this handler returns.

@@ -27,6 +27,7 @@ struct KeyDecoder {
             sequence = nil
             return event
         case .broken, nil:
+            // An Escape begins a new sequence. Any other character is a key press.
             sequence = scalar == "\u{1B}" ? EscapeSequence() : nil
             return sequence == nil ? Self.key(scalar).map(InputEvent.key) : nil
         }

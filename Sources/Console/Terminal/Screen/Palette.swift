@@ -25,6 +25,7 @@ enum Palette {
         let high = max(red, green, blue)
         let low = min(red, green, blue)
         guard high - low >= leastChroma else {
+            // The ANSI colours 0, 8, 7 and 15 are black, dark grey, light grey and white.
             switch high {
             case ..<64: return 0
             case ..<140: return 8
@@ -36,7 +37,8 @@ enum Palette {
         let middle = (Int(high) + Int(low)) / 2
         let hue: UInt8 =
             (Int(red) > middle ? 1 : 0) | (Int(green) > middle ? 2 : 0) | (Int(blue) > middle ? 4 : 0)
-        return low > 90 || high > 230 ? hue + 8 : hue
+        let isBright = low > 90 || high > 230
+        return isBright ? hue + 8 : hue
     }
 
     /// A colour looks grey if its channels differ by less than this.
@@ -52,7 +54,9 @@ enum Palette {
             return (max(front, back) + 0.05) / (min(front, back) + 0.05)
         }
         if contrast(index) >= minContrast { return index }
-        return contrast(0) > contrast(7) ? 0 : 7
+        let black: UInt8 = 0
+        let white: UInt8 = 7
+        return contrast(black) > contrast(white) ? black : white
     }
 
     /// How bright a colour is, 0 to 1 (WCAG 2.2, "relative luminance").
@@ -67,8 +71,8 @@ enum Palette {
 
     /// The index in a range whose colour is nearest, by a distance weighted for the eye ("redmean").
     static func nearest(_ red: UInt8, _ green: UInt8, _ blue: UInt8, in range: ClosedRange<UInt8>) -> UInt8 {
-        var best = range.lowerBound
-        var least = Int.max
+        var nearestIndex = range.lowerBound
+        var leastDistance = Int.max
         for index in range {
             let (r, g, b) = components(index)
             let mean = (Int(red) + Int(r)) / 2
@@ -76,11 +80,11 @@ enum Palette {
             let dg = Int(green) - Int(g)
             let db = Int(blue) - Int(b)
             let distance = (512 + mean) * dr * dr / 256 + 4 * dg * dg + (767 - mean) * db * db / 256
-            if distance < least {
-                best = index
-                least = distance
+            if distance < leastDistance {
+                nearestIndex = index
+                leastDistance = distance
             }
         }
-        return best
+        return nearestIndex
     }
 }

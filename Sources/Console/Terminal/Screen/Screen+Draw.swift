@@ -12,9 +12,7 @@ extension Screen {
         }
         pairs.plain = frame.background
         for row in 0..<size.rows { drawRow(row, of: frame) }
-        if let cursor = frame.cursor, cursor.row >= 0, cursor.row < size.rows, cursor.column >= 0,
-            cursor.column < size.columns
-        {
+        if let cursor = frame.cursor, (0..<size.rows).contains(cursor.row), (0..<size.columns).contains(cursor.column) {
             wmove(warren_stdscr(), Int32(cursor.row), Int32(cursor.column))
             curs_set(1)
         } else {
@@ -26,16 +24,16 @@ extension Screen {
     }
 
     private func drawRow(_ row: Int, of frame: Frame) {
-        let new = frame.row(row)
-        guard let span = changedSpan(row, new) else { return }
-        let start = new.startIndex
+        let newCells = frame.row(row)
+        guard let span = changedSpan(row, newCells) else { return }
+        let start = newCells.startIndex
         var cells: [warren_cell] = []
         cells.reserveCapacity(span.count)
         for column in span {
-            var cell = column < new.count ? new[start + column] : .blank
+            var cell = column < newCells.count ? newCells[start + column] : .blank
             // Replace a wide character with a blank if the screen's edge would cut it.
             if column + Int(cell.width) > size.columns { cell = Cell(glyph: .space, width: 1, style: cell.style) }
-            cells.append(written(cell))
+            cells.append(cursesCell(cell))
         }
         warren_write_cells(Int32(row), Int32(span.lowerBound), cells, Int32(cells.count))
     }
@@ -61,7 +59,7 @@ extension Screen {
         return first < last ? first..<last : nil
     }
 
-    private func written(_ cell: Cell) -> warren_cell {
+    private func cursesCell(_ cell: Cell) -> warren_cell {
         let look = pairs.look(of: cell.style)
         let (base, first, second) = cell.glyph.scalars
         return warren_cell(

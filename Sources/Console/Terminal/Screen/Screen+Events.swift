@@ -19,17 +19,19 @@ extension Screen {
         var timeout_ms = Self.milliseconds(timeout)
         let isPasting = decoder.pasted != nil
         if isPasting { timeout_ms = timeout_ms < 0 ? Self.pasteTimeout_ms : min(timeout_ms, Self.pasteTimeout_ms) }
-        let ready = signals.admitted { poll(&sources, 3, timeout_ms) }
+        let readyCount = signals.admitted { poll(&sources, 3, timeout_ms) }
         // Check for signals whatever `poll` returned, because one may have interrupted it or arrived just after it.
         var events = signals.pipe.drain().compactMap { event(of: Int32($0)) }
-        if ready <= 0, events.isEmpty {
-            let quiet = ContinuousClock.now - lastInput
-            guard isPasting, ready == 0, quiet >= .milliseconds(Self.pasteTimeout_ms) else { return [] }
+        if readyCount <= 0, events.isEmpty {
+            let timeSinceInput = ContinuousClock.now - lastInput
+            guard isPasting, readyCount == 0, timeSinceInput >= .milliseconds(Self.pasteTimeout_ms) else { return [] }
             return decoder.endPaste().map { [$0] } ?? []
         }
 
-        if sources[1].revents != 0 { waker.pipe.drain() }
-        if sources[0].revents != 0 {
+        let hasInput = sources[0].revents != 0
+        let wasWoken = sources[1].revents != 0
+        if wasWoken { waker.pipe.drain() }
+        if hasInput {
             if ContinuousClock.now - lastInput > Self.sequenceTimeout { decoder.dropSequence() }
             lastInput = .now
             takeInput(into: &events)
@@ -38,6 +40,7 @@ extension Screen {
         return events
     }
 
+    /// Converts a timeout for `poll`, to which -1 means no limit.
     private static func milliseconds(_ timeout: Duration?) -> Int32 {
         guard let timeout else { return -1 }
         let (seconds, attoseconds) = timeout.components

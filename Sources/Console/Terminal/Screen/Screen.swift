@@ -182,11 +182,13 @@ package final class Screen {
         assertOpen()
         let term = Self.variable("TERM") ?? ""
         let isInScreen = Self.variable("STY")?.isEmpty == false
-        guard !["linux", "dumb", "vt"].contains(where: term.hasPrefix),
+        let lacksClipboard = ["linux", "dumb", "vt"].contains(where: term.hasPrefix)
+        guard !lacksClipboard,
             let bytes = TerminalSequences.copy(text, throughScreen: isInScreen)
         else { return .impossible }
         TerminalSequences.write(bytes, to: streams.terminal)
-        return !isInScreen && ["tmux", "screen"].contains(where: term.hasPrefix) ? .sentToMultiplexer : .sent
+        let isBehindRemoteMultiplexer = !isInScreen && ["tmux", "screen"].contains(where: term.hasPrefix)
+        return isBehindRemoteMultiplexer ? .sentToMultiplexer : .sent
     }
 
     /// Rings the terminal's bell. A terminal may flash or mark its tab instead.
@@ -219,14 +221,14 @@ package final class Screen {
         var columns = Int32()
         var rows = Int32()
         guard warren_window_size(streams.terminal, &columns, &rows) == 1 else { return nil }
-        let new = Size(columns: Int(columns), rows: Int(rows))
-        guard new != size else { return nil }
-        resizeterm(Int32(new.rows), Int32(new.columns))
+        let newSize = Size(columns: Int(columns), rows: Int(rows))
+        guard newSize != size else { return nil }
+        resizeterm(Int32(newSize.rows), Int32(newSize.columns))
         // Terminals differ in how they move their content when they are resized, so draw everything again.
         warren_clear_on_next_draw()
         shown = nil
-        size = new
-        return new
+        size = newSize
+        return newSize
     }
 
     func assertOwner() {
@@ -270,17 +272,18 @@ package final class Screen {
         if isatty(STDIN_FILENO) != 1 { throw .notATerminal(stream: "standard input") }
         if isatty(STDOUT_FILENO) != 1 { throw .notATerminal(stream: "standard output") }
         guard let value = getenv("TERM"), value.pointee != 0 else { throw .missingTerm }
-        let named = String(cString: value)
+        let requestedTerm = String(cString: value)
         var result: Int32 = 0
-        guard let term = descriptions(for: named).first(where: { setupterm($0, STDOUT_FILENO, &result) == OK }) else {
-            throw .unknownTerm(named)
+        guard let term = descriptions(for: requestedTerm).first(where: { setupterm($0, STDOUT_FILENO, &result) == OK })
+        else {
+            throw .unknownTerm(requestedTerm)
         }
         if warren_capability("cup") == nil { throw .tooSimple(term) }
-        let wanted = ColorDepth.directTerm(
+        let directTerm = ColorDepth.directTerm(
             for: term, colorTerm: variable("COLORTERM"), noColor: variable("NO_COLOR"))
-        guard let wanted else { return term }
+        guard let directTerm else { return term }
         // If the direct-colour entry is not installed, go back to the terminal's own entry.
-        if setupterm(wanted, STDOUT_FILENO, &result) == OK, tigetflag("RGB") > 0 { return wanted }
+        if setupterm(directTerm, STDOUT_FILENO, &result) == OK, tigetflag("RGB") > 0 { return directTerm }
         setupterm(term, STDOUT_FILENO, &result)
         return term
     }
@@ -291,8 +294,8 @@ package final class Screen {
     /// run of one character with the `rep` sequence, which mosh and GNU screen drop, so that 1000000 appears as 10. For
     /// a user without UTF-8, frames are still drawn in ASCII, and input is still read in their locale.
     private static func startCurses(_ term: String, _ output: UnsafeMutablePointer<FILE>) -> OpaquePointer? {
-        let own = setlocale(LC_CTYPE, nil).map { String(cString: $0) } ?? "C"
-        defer { setlocale(LC_CTYPE, own) }
+        let userLocale = setlocale(LC_CTYPE, nil).map { String(cString: $0) } ?? "C"
+        defer { setlocale(LC_CTYPE, userLocale) }
         for name in ["C.UTF-8", "en_US.UTF-8"] where !isUTF8 { setlocale(LC_CTYPE, name) }
         return warren_newterm(term, output)
     }

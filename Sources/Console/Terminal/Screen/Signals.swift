@@ -61,13 +61,13 @@ final class Signals {
     /// all signals.
     static func droppingTyped<Value>(during work: () -> Value) -> Value {
         // Install an empty handler, because the other program would inherit SIG_IGN but does not inherit a handler.
-        let formers = [SIGINT, SIGQUIT, SIGTSTP].map { number in
+        let previousActions = [SIGINT, SIGQUIT, SIGTSTP].map { number in
             var former = sigaction()
             warren_handle_signal(number, { _ in }, &former)
             return (number, former)
         }
         defer {
-            for (number, var former) in formers {
+            for (number, var former) in previousActions {
                 // Discard the signal if it is pending: setting it to SIG_IGN does that (POSIX, sigaction).
                 signal(number, SIG_IGN)
                 warren_restore_signal(number, &former)

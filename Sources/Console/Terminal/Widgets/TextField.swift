@@ -29,17 +29,17 @@ package struct TextField: Hashable, Sendable {
     /// field ``takesLines``.
     package mutating func insert(_ text: String) {
         let remainingCapacity = max(maximumLength - characters.count, 0)
-        var taken: [Character] = []
-        for character in text where taken.count < remainingCapacity {
+        var newCharacters: [Character] = []
+        for character in text where newCharacters.count < remainingCapacity {
             // A terminal pastes a line end as a carriage return.
             if takesLines, ["\n", "\r", "\r\n", "\t"].contains(character) {
-                taken.append(character == "\t" ? "\t" : "\n")
+                newCharacters.append(character == "\t" ? "\t" : "\n")
             } else if !character.unicodeScalars.contains(where: { $0.properties.generalCategory == .control }) {
-                taken.append(character)
+                newCharacters.append(character)
             }
         }
-        characters.insert(contentsOf: taken, at: cursor)
-        cursor += taken.count
+        characters.insert(contentsOf: newCharacters, at: cursor)
+        cursor += newCharacters.count
     }
 
     /// Handles a key; false if the field has no use for it. Besides the editing keys: ctrl-u deletes up to the cursor,
@@ -68,8 +68,8 @@ package struct TextField: Hashable, Sendable {
 
     /// Each line as a separate field, and the index of the line that contains the cursor.
     package var lines: (all: [TextField], cursor: Int) {
-        let all = characters.split(separator: "\n", omittingEmptySubsequences: false)
-        let fields = all.map { line in
+        let textLines = characters.split(separator: "\n", omittingEmptySubsequences: false)
+        let fields = textLines.map { line in
             var field = self
             field.characters = line.map { $0 == "\t" ? " " : $0 }
             field.cursor = (line.startIndex...line.endIndex).contains(cursor) ? cursor - line.startIndex : 0
@@ -79,10 +79,11 @@ package struct TextField: Hashable, Sendable {
     }
 
     private mutating func moveToLine(_ place: Int) {
-        let (all, current) = lines
-        cursor =
-            all[..<place].reduce(0) { $0 + $1.characters.count + 1 }
-            + min(all[current].cursor, all[place].characters.count)
+        let (allLines, currentIndex) = lines
+        // Each earlier line is followed by a newline.
+        let lineStart = allLines[..<place].reduce(0) { $0 + $1.characters.count + 1 }
+        let column = min(allLines[currentIndex].cursor, allLines[place].characters.count)
+        cursor = lineStart + column
     }
 
     /// Draws the field in one row, scrolled so that the cursor is visible. With `hasFocus`, the terminal's cursor is
@@ -91,15 +92,15 @@ package struct TextField: Hashable, Sendable {
         into frame: inout Frame, column: Int, row: Int, width: Int, style: Style = .plain, hasFocus: Bool = true
     ) {
         guard width > 0 else { return }
-        let shown = characters.map(String.init)
+        let letters = characters.map(String.init)
         var start = 0
-        var widthBeforeCursor = shown[..<cursor].reduce(0) { $0 + TextWidth.of($1) }
+        var widthBeforeCursor = letters[..<cursor].reduce(0) { $0 + TextWidth.of($1) }
         while widthBeforeCursor >= width, start < cursor {
-            widthBeforeCursor -= TextWidth.of(shown[start])
+            widthBeforeCursor -= TextWidth.of(letters[start])
             start += 1
         }
         frame.fill(Rect(column: column, row: row, columns: width, rows: 1), style: style)
-        frame.put(shown[start...].joined(), column: column, row: row, style: style, width: width)
+        frame.put(letters[start...].joined(), column: column, row: row, style: style, width: width)
         if hasFocus { frame.cursor = Frame.Cursor(column: Rect.near(column) + widthBeforeCursor, row: row) }
     }
 
