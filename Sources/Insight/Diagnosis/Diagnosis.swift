@@ -66,17 +66,19 @@ package struct Diagnosis: Sendable {
 
     /// Drops each general symptom that another problem of the same queue explains, even if that problem is clearing.
     private static func withoutExplainedSymptoms(_ detections: [Detection], _ facts: Facts) -> [Detection] {
-        var explained: Set<Problem.Key> = []
-        func note(_ kind: Problem.Kind, of objects: [BrokerObject]) {
+        var explainedKeys: Set<Problem.Key> = []
+        func markSymptomsExplained(_ kind: Problem.Kind, of objects: [BrokerObject]) {
             for symptom in kind.rule.explains where symptom.isGeneral {
-                explained.formUnion(objects.map { Problem.Key(kind: symptom, subject: $0) })
+                explainedKeys.formUnion(objects.map { Problem.Key(kind: symptom, subject: $0) })
             }
         }
-        for detection in detections where detection.severity > .info { note(detection.key.kind, of: detection.objects) }
-        for problem in facts.recentAlarms { note(problem.kind, of: problem.objects) }
+        for detection in detections where detection.severity > .info {
+            markSymptomsExplained(detection.key.kind, of: detection.objects)
+        }
+        for problem in facts.recentAlarms { markSymptomsExplained(problem.kind, of: problem.objects) }
         return detections.filter { detection in
             guard detection.key.kind.isGeneral else { return true }
-            return detection.severity > .info && !explained.contains(detection.key)
+            return detection.severity > .info && !explainedKeys.contains(detection.key)
         }
     }
 }

@@ -20,7 +20,8 @@ extension MonitorState {
             if resource == .timeline { return recordsTimeline ? hasWholeTimeline : hasLeadership }
             guard resource != .leadership else { return true }
             let sample = self[outlineOf: resource]
-            return capabilities.map(resource.isSupported) == false || sample.value != nil || sample.error != nil
+            let isUnsupported = capabilities.map(resource.isSupported) == false
+            return isUnsupported || sample.value != nil || sample.error != nil
         }
     }
 }

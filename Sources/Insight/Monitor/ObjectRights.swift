@@ -51,7 +51,7 @@ package struct ObjectRights: Hashable, Sendable {
         let configure = rule(permission.configure)
         let write = rule(permission.write)
         let read = rule(permission.read)
-        let ofQueues = queues.sorted { $0.name < $1.name }.map { queue in
+        let queueRights = queues.sorted { $0.name < $1.name }.map { queue in
             let name = queue.name
             let mayRead = read(queue.name)
             let isStream = queue.type.map { $0 == .stream } ?? (queue.arguments["x-queue-type"] == "stream")
@@ -61,7 +61,7 @@ package struct ObjectRights: Hashable, Sendable {
             ]
             return ObjectRights(name: name, isQueue: true, isTopic: false, answers: answers)
         }
-        let ofExchanges = exchanges.sorted { $0.name < $1.name }.map { exchange in
+        let exchangeRights = exchanges.sorted { $0.name < $1.name }.map { exchange in
             let name = exchange.name
             let isDefault = exchange.name.isEmpty
             let mayWrite = write(isDefault ? broker.defaultExchangeInPermissions : name)
@@ -72,7 +72,7 @@ package struct ObjectRights: Hashable, Sendable {
             ]
             return ObjectRights(name: name, isQueue: false, isTopic: exchange.type == "topic", answers: answers)
         }
-        return ofQueues + ofExchanges
+        return queueRights + exchangeRights
     }
 
     /// Reads the queues and exchanges of a permission's vhost, and computes the rights for each. This runs in the
@@ -91,6 +91,9 @@ package struct ObjectRights: Hashable, Sendable {
         if expression == ".*" { return { _ in .yes } }
         guard let pattern = try? Pattern(expression) else { return { _ in .unknown } }
         var budget = Pattern.Budget()
-        return { name in (try? pattern.matches(name, budget: &budget)).map { $0 ? .yes : .no } ?? .unknown }
+        return { name in
+            guard let isMatch = try? pattern.matches(name, budget: &budget) else { return .unknown }
+            return isMatch ? .yes : .no
+        }
     }
 }

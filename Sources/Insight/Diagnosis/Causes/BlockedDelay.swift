@@ -16,11 +16,11 @@ struct BlockedDelay: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            guard let delayed = queue.waiting?.delayed else { return nil }
+            guard let blockage = queue.waiting?.delayed else { return nil }
             return Self(
-                ready: queue.latest.ready, blockedSeconds: delayed.seconds, usualSeconds: delayed.usualSeconds,
+                ready: queue.latest.ready, blockedSeconds: blockage.seconds, usualSeconds: blockage.usualSeconds,
                 targets: queue.deadLetterTargets.map(\.id.name)
-            ).detection(.warning, queue.object, lasted: delayed.seconds, chart: (.ready, queue.ready))
+            ).detection(.warning, queue.object, lasted: blockage.seconds, chart: (.ready, queue.ready))
         }
     }
 

@@ -49,46 +49,52 @@ struct ByteUse: Sendable {
         let bytesToExplain = max(Double(grown), Self.minBytes, Self.minMemoryShare * memory)
         let threshold = Self.minShare * bytesToExplain
 
-        let all = facts.queues(on: node)
-        let queues = Self.queues(all.filter { $0.record.type != .stream }, resource, worthPurgingFrom: threshold)
-        let inQueues = queues?.bytes ?? 0
-        let log = record?.writeAheadLog.map { (holder: Holder.writeAheadLog($0), bytes: Double($0.size)) }
-        let isMostlyInLog = log?.bytes ?? 0 >= Self.logMargin * inQueues
-        let stored = isMostlyInLog || inQueues < threshold ? nil : queues
-        let sizes = facts.meanMessageSizes
-        let others =
-            resource == .memory
-            ? Self.transactions(on: node, facts) + Self.slowReaders(on: node, sizes, facts) : Self.streams(all, sizes)
-        let largest = (others + [stored].compactMap { $0 }).filter { $0.bytes >= threshold }.max { $0.bytes < $1.bytes }
-        let found = facts.findsCauses ? largest ?? log.flatMap { $0.bytes >= threshold ? $0 : nil } : nil
+        let queuesOnNode = facts.queues(on: node)
+        let nonStreams = queuesOnNode.filter { $0.record.type != .stream }
+        let queuesCandidate = Self.queues(nonStreams, resource, worthPurgingFrom: threshold)
+        let bytesInQueues = queuesCandidate?.bytes ?? 0
+        let logCandidate = record?.writeAheadLog.map { (holder: Holder.writeAheadLog($0), bytes: Double($0.size)) }
+        let isMostlyInLog = (logCandidate?.bytes ?? 0) >= Self.logMargin * bytesInQueues
+
+        let messageSizes = facts.meanMessageSizes
+        var candidates =
+            switch resource {
+            case .memory: Self.transactions(on: node, facts) + Self.slowReaders(on: node, messageSizes, facts)
+            case .disk: Self.streams(queuesOnNode, messageSizes)
+            }
+        if let queuesCandidate, !isMostlyInLog { candidates.append(queuesCandidate) }
+        let largest = candidates.filter { $0.bytes >= threshold }.max { $0.bytes < $1.bytes }
+        // The write-ahead log is blamed only if nothing else is large enough.
+        let fallback = logCandidate.flatMap { $0.bytes >= threshold ? $0 : nil }
+        let culprit = facts.findsCauses ? (largest ?? fallback) : nil
 
         self.resource = resource
-        holder = found?.holder
-        heldBytes = found?.bytes ?? 0
-        let isComplete =
+        holder = culprit?.holder
+        heldBytes = culprit?.bytes ?? 0
+        let knowsAllQueues =
             !facts.observed.isScreened && facts.has(.queues)
             && !facts.observed.vhosts.values.contains(where: \.info.isClosed)
-        queueBytes = isComplete && inQueues < Self.negligibleShare * bytesToExplain ? inQueues : nil
-        hasQuorumQueues = all.contains { $0.record.type == .quorum }
+        queueBytes = knowsAllQueues && bytesInQueues < Self.negligibleShare * bytesToExplain ? bytesInQueues : nil
+        hasQuorumQueues = queuesOnNode.contains { $0.record.type == .quorum }
         raising = Self.raising(resource, facts)
     }
 
     // MARK: Estimates
 
-    private static func queues(_ queues: [QueueFacts], _ resource: Resource, worthPurgingFrom least: Double)
+    private static func queues(_ queues: [QueueFacts], _ resource: Resource, worthPurgingFrom minPurgeBytes: Double)
         -> Candidate?
     {
         func bytes(_ queue: QueueFacts) -> Double {
-            let bodies = Double(queue.record.info?.messageBytes.asCount ?? 0)
-            let own = Double(queue.record.info?.memory.asCount ?? 0)
-            guard resource == .memory, queue.latest.total > 0 else { return bodies }
+            let bodyBytes = Double(queue.record.info?.messageBytes.asCount ?? 0)
+            let reportedMemory = Double(queue.record.info?.memory.asCount ?? 0)
+            guard resource == .memory, queue.latest.total > 0 else { return bodyBytes }
             // A quorum queue keeps message bodies in memory, but its reported memory omits them. A classic queue pages
             // its bodies out to disk.
-            return queue.record.type == .quorum ? max(own, bodies) : own
+            return queue.record.type == .quorum ? max(reportedMemory, bodyBytes) : reportedMemory
         }
         guard let largest = queues.max(by: { bytes($0) < bytes($1) }) else { return nil }
         let holder = Holder.queues(
-            largest: largest.id, messages: largest.latest.total, isWorthPurging: bytes(largest) >= least)
+            largest: largest.id, messages: largest.latest.total, isWorthPurging: bytes(largest) >= minPurgeBytes)
         return (holder, queues.map(bytes).reduce(0, +))
     }
 
@@ -96,13 +102,14 @@ struct ByteUse: Sendable {
         facts.observed.uncommitted.keys.sorted().compactMap { name in
             guard let channel = facts.observed.channels[name], channel.info.node == node,
                 let client = facts.client(of: channel.info),
-                let received = facts.observed.connections[client.connection]?.info.received?.value
+                let receivedBytes = facts.observed.connections[client.connection]?.info.received?.value
             else { return nil }
-            let uncommitted = channel.info.messagesUncommitted.asCount
+            let uncommittedCount = channel.info.messagesUncommitted.asCount
             // Estimate the uncommitted share of the connection's received bytes. The channel's publish count excludes
             // those messages, because RabbitMQ counts a publish only when it is committed.
-            let share = Double(uncommitted) / Double(max(1, uncommitted + (channel.history.last?.published ?? 0)))
-            return (.transaction(client, messages: uncommitted), share * Double(received))
+            let share =
+                Double(uncommittedCount) / Double(max(1, uncommittedCount + (channel.history.last?.published ?? 0)))
+            return (.transaction(client, messages: uncommittedCount), share * Double(receivedBytes))
         }
     }
 
@@ -112,13 +119,14 @@ struct ByteUse: Sendable {
                 guard let client = facts.client(of: consumer.channelDetails, in: queue.id.vhost),
                     let connection = facts.observed.connections[client.connection]?.info, connection.node == node,
                     connection.sendPending ?? 0 > 0,
-                    let delivered = consumer.channelDetails?.name.flatMap({
+                    let deliveryCount = consumer.channelDetails?.name.flatMap({
                         facts.observed.channels[$0]?.history.last?.delivered
                     })
                 else { return nil }
-                let unsent =
-                    Double(delivered) * sizes[queue.id.vhost.exact, default: 0] - Double(connection.sent?.value ?? 0)
-                return (.slowReader(client, queue: queue.id), unsent)
+                let unsentBytes =
+                    Double(deliveryCount) * sizes[queue.id.vhost.exact, default: 0]
+                    - Double(connection.sent?.value ?? 0)
+                return (.slowReader(client, queue: queue.id), unsentBytes)
             }
         }
     }
@@ -264,22 +272,22 @@ extension Facts {
 
     /// An estimate of the bytes of one message, by virtual host: the mean of all that its clients have published.
     fileprivate var meanMessageSizes: [ExactName: Double] {
-        var received: [ExactName: Double] = [:]
+        var receivedBytes: [ExactName: Double] = [:]
         for connection in observed.connections.values.map(\.info) {
             guard let vhost = connection.vhost else { continue }
-            received[vhost.exact, default: 0] += Double((connection.received?.value).asCount)
+            receivedBytes[vhost.exact, default: 0] += Double((connection.received?.value).asCount)
         }
         // Channels do not count messages that arrive over the stream protocol, so also count the messages in streams.
-        var streamed: [ExactName: Double] = [:]
+        var streamMessages: [ExactName: Double] = [:]
         for (id, record) in observed.queues.records where record.type == .stream {
-            streamed[id.vhost.exact, default: 0] += Double(record.latest?.total ?? 0)
+            streamMessages[id.vhost.exact, default: 0] += Double(record.latest?.total ?? 0)
         }
         return Dictionary(
-            uniqueKeysWithValues: received.map { vhost, bytes in
-                let published = channels(in: vhost.wrappedValue).reduce(0) {
+            uniqueKeysWithValues: receivedBytes.map { vhost, bytes in
+                let publishCount = channels(in: vhost.wrappedValue).reduce(0) {
                     $0 + Double($1.history.last?.published ?? 0)
                 }
-                return (vhost, bytes / max(published, streamed[vhost] ?? 0, 1))
+                return (vhost, bytes / max(publishCount, streamMessages[vhost] ?? 0, 1))
             })
     }
 }

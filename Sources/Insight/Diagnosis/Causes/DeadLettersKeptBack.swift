@@ -14,13 +14,13 @@ struct DeadLettersKeptBack: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            guard let lasted = queue.waiting?.keptBackFor else { return nil }
-            let full = queue.deadLetterTargets.filter { $0.rules.refusesWhenFull && $0.reachedLimit != nil }
+            guard let keptBackFor = queue.waiting?.keptBackFor else { return nil }
+            let fullTargets = queue.deadLetterTargets.filter { $0.rules.refusesWhenFull && $0.reachedLimit != nil }
             return Self(
                 count: queue.record.info?.messagesDeadLettered ?? 0, exchange: queue.rules.deadLetterExchange ?? "",
-                fullQueues: full.map(\.id.name)
+                fullQueues: fullTargets.map(\.id.name)
             ).detection(
-                .warning, queue.object, with: full.map(\.object), lasted: lasted,
+                .warning, queue.object, with: fullTargets.map(\.object), lasted: keptBackFor,
                 chart: (.ready, queue.history.map(\.keptBack)))
         }
     }

@@ -42,7 +42,10 @@ struct DeadLettersLost: ProblemRule {
     var remedies: [Remedy] {
         // With a task framework, do not suggest a dead-letter exchange. It would also receive the original of each
         // message that the framework retries, so that task would run twice.
-        let keep = rejected.framework.map { Remedy("Give \($0) a queue for failed messages (a failure transport).") }
-        return [keep ?? rejected.fate.remedy, Remedy("Check the consumer's log for the cause.")].compactMap { $0 }
+        let frameworkRemedy = rejected.framework.map {
+            Remedy("Give \($0) a queue for failed messages (a failure transport).")
+        }
+        let keepMessages = frameworkRemedy ?? rejected.fate.remedy
+        return [keepMessages, Remedy("Check the consumer's log for the cause.")].compactMap { $0 }
     }
 }

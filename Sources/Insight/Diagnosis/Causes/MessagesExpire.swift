@@ -17,20 +17,21 @@ struct MessagesExpire: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            let expired = queue.disappearing?.unread.flatMap { $0.isExpiry ? $0 : nil }
+            let expiry = queue.disappearing?.unread.flatMap { $0.isExpiry ? $0 : nil }
             let fate = queue.deadLetterFate
             // A delay queue without a route will lose all that it holds.
             let willLose = queue.role == .delay && fate.isBroken && queue.latest.ready > 0 && queue.reachedLimit == nil
-            guard expired != nil || willLose else { return nil }
+            guard expiry != nil || willLose else { return nil }
             let cause = Self(
-                perSecond: expired?.perSecond, ttlSeconds: queue.rules.messageTTL.map(Seconds.init(milliseconds:)),
+                perSecond: expiry?.perSecond, ttlSeconds: queue.rules.messageTTL.map(Seconds.init(milliseconds:)),
                 fate: fate,
                 inPerSecond: queue.published.rate(over: facts.patience),
                 outPerSecond: queue.delivered.rate(over: facts.patience))
+            let isLosingMessages = fate.isLost && expiry != nil
             return cause.detection(
-                fate.isLost && expired != nil ? .critical : .warning, queue.object,
+                isLosingMessages ? .critical : .warning, queue.object,
                 with: fate.objects(in: queue.id.vhost),
-                lasted: expired?.seconds ?? 0,
+                lasted: expiry?.seconds ?? 0,
                 chart: (.ready, queue.ready))
         }
     }
@@ -54,7 +55,8 @@ struct MessagesExpire: ProblemRule {
     }
 
     var remedies: [Remedy] {
-        (fate.isBroken && outPerSecond == 0 ? [] : [Remedy("Add consumers, or give the messages more time.")])
-            + [fate.remedy].compactMap { $0 }
+        let onlyNeedsRoute = fate.isBroken && outPerSecond == 0
+        let consumerRemedy = onlyNeedsRoute ? nil : Remedy("Add consumers, or give the messages more time.")
+        return [consumerRemedy, fate.remedy].compactMap { $0 }
     }
 }

@@ -39,18 +39,20 @@ struct MissedHeartbeats: ProblemRule {
         let redeliveries = standstill.redeliveries(in: queue)
         guard mostHeld > 0, redeliveries > 0 else { return nil }
         // Each attempt must have been long enough to miss the heartbeats, and its connection must not have outlived it.
-        let limit = Self.toleratedHeartbeats * Seconds(heartbeat)
+        let heartbeatTimeout = Self.toleratedHeartbeats * Seconds(heartbeat)
         let reconnections = max(1, redeliveries / mostHeld)
         let heldRows = history.map { $0.unacked > 0 }.rows.filter {
             $0.value && $0.until > history.end - standstill.seconds
         }
         let longestHold = heldRows.map { $0.until - $0.time }.max() ?? 0
         let isLongEnough =
-            standstill.seconds / Double(reconnections) >= limit && longestHold + queue.facts.comparableTime >= limit
+            standstill.seconds / Double(reconnections) >= heartbeatTimeout
+            && longestHold + queue.facts.comparableTime >= heartbeatTimeout
         // If a client has held a message for longer than a silent connection can last, it must have sent heartbeats, so
         // it disconnects for another reason.
-        // Each row is one attempt: a time with unacked messages and an unchanged redelivery count (-1 marks idle time).
-        let attemptRows = history.map { $0.unacked > 0 ? $0.redelivered : -1 }.rows.filter {
+        // Each row is one attempt: a time with unacked messages and an unchanged redelivery count.
+        let idle = -1
+        let attemptRows = history.map { $0.unacked > 0 ? $0.redelivered : idle }.rows.filter {
             $0.value >= 0 && $0.until > history.end - standstill.seconds
         }
         let longestAttempt = attemptRows.map { $0.until - $0.time }.max() ?? 0
@@ -58,10 +60,10 @@ struct MissedHeartbeats: ProblemRule {
             return nil
         }
         let hasReconnected = !queue.hasConsumers || queue.consumedFor < standstill.seconds
-        let begins = isLongEnough && hasReconnected
+        let showsProblem = isLongEnough && hasReconnected
         // Keep a problem open that is already reported, because the broker's lists often miss connections that last
         // only seconds.
-        guard begins || queue.facts.isOpen(Self.kind, queue.object) else { return nil }
+        guard showsProblem || queue.facts.isOpen(Self.kind, queue.object) else { return nil }
         self.heartbeat = Seconds(heartbeat)
         attempts = reconnections + 1
         seconds = standstill.seconds

@@ -30,24 +30,27 @@ struct NoConsumer: ProblemRule {
             guard let standstill = queue.waiting?.standstill else { return nil }
             // Require a time without consumers and without deliveries. Consumers that keep reconnecting and finish
             // nothing are a different problem.
-            let unattended = min(queue.withoutConsumersFor, queue.delivered.unchangedFor)
-            let isGone = unattended >= facts.scaled(Standstill.minTime) || facts.isOpen(kind, queue.object)
+            let unattendedFor = min(queue.withoutConsumersFor, queue.delivered.unchangedFor)
+            let areConsumersGone = unattendedFor >= facts.scaled(Standstill.minTime) || facts.isOpen(kind, queue.object)
             // Unacked messages without a consumer mean that a client has fetched them with `basic.get` and is still
             // there.
-            let isDeserted = isGone && queue.latest.unacked == 0
-            guard queue.hasConsumers ? queue.hasOnlyInactiveConsumers : isDeserted else { return nil }
-            let alone = queue.hasConsumers ? standstill.seconds : min(standstill.seconds, queue.withoutConsumersFor)
-            let isGrowing = queue.ready.growth(over: min(alone, facts.periods.trend)) != nil
+            let isDeserted = areConsumersGone && queue.latest.unacked == 0
+            let hasNoReader = queue.hasConsumers ? queue.hasOnlyInactiveConsumers : isDeserted
+            guard hasNoReader else { return nil }
+            let secondsAlone =
+                queue.hasConsumers ? standstill.seconds : min(standstill.seconds, queue.withoutConsumersFor)
+            let isGrowing = queue.ready.growth(over: min(secondsAlone, facts.periods.trend)) != nil
             let isDisplaced =
                 !queue.wasConsumed && queue.rules.deadLetterExchange == nil && queue.deadLetterFate.isBroken
             return Self(
-                ready: queue.latest.ready, growthPerSecond: isGrowing ? max(0, queue.growth) : 0, secondsAlone: alone,
+                ready: queue.latest.ready, growthPerSecond: isGrowing ? max(0, queue.growth) : 0,
+                secondsAlone: secondsAlone,
                 wasConsumed: queue.wasConsumed, mayBeDelayQueue: queue.mayBeDelayQueue,
                 displacement: isDisplaced ? queue.deadLetterFate : nil,
                 inactiveConsumers: queue.record.consumerCount ?? 0, holdsResults: queue.holdsResults,
                 hasLimit: queue.rules.limitsLength || queue.rules.messageTTL != nil, forecast: queue.forecast
             ).detection(
-                standstill.isAlarm ? .warning : .info, queue.object, lasted: alone, chart: (.ready, queue.ready))
+                standstill.isAlarm ? .warning : .info, queue.object, lasted: secondsAlone, chart: (.ready, queue.ready))
         }
     }
 
@@ -85,9 +88,9 @@ struct NoConsumer: ProblemRule {
     }
 
     var outlook: String? {
-        forecast?.sentence
-            ?? (growthPerSecond > 0 && !hasLimit
-                ? "It has no limit, so it grows until an alarm blocks all publishers." : nil)
+        if let forecast { return forecast.sentence }
+        guard growthPerSecond > 0, !hasLimit else { return nil }
+        return "It has no limit, so it grows until an alarm blocks all publishers."
     }
 
     var remedies: [Remedy] {
@@ -116,8 +119,8 @@ struct NoConsumer: ProblemRule {
 
 extension QueueFacts {
     fileprivate var hasOnlyInactiveConsumers: Bool {
-        guard let listed = record.consumers, !listed.isEmpty else { return false }
-        return listed.allSatisfy { $0.active == false }
+        guard let listedConsumers = record.consumers, !listedConsumers.isEmpty else { return false }
+        return listedConsumers.allSatisfy { $0.active == false }
     }
 
     /// Whether the queue holds Celery task results. The `rpc://` backend creates an expiring queue for each caller,

@@ -14,13 +14,14 @@ struct NoCredit: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            guard let quiet = queue.waiting?.standstill?.seconds, queue.latest.unacked == 0,
+            guard let standstillSeconds = queue.waiting?.standstill?.seconds, queue.latest.unacked == 0,
                 let links = facts.consumingLinks[queue.id], links.allSatisfy({ $0.history.last?.credit == 0 })
             else { return nil }
             return Self(
-                clients: links.map(\.client), ready: queue.latest.ready, seconds: quiet, forecast: queue.forecast
+                clients: links.map(\.client), ready: queue.latest.ready, seconds: standstillSeconds,
+                forecast: queue.forecast
             )
-            .detection(.warning, queue.object, lasted: quiet, chart: (.ready, queue.ready))
+            .detection(.warning, queue.object, lasted: standstillSeconds, chart: (.ready, queue.ready))
         }
     }
 

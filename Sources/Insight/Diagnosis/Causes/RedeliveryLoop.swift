@@ -29,10 +29,12 @@ struct RedeliveryLoop: ProblemRule {
         facts.queues.compactMap { queue in
             guard let loop = queue.repeating?.redeliveries, MissedHeartbeats(queue) == nil else { return nil }
             let clients = queue.consumers.compactMap(\.client)
+            // More consumers have subscribed recently than the queue has now, so some must have left again.
+            let isCrashing = queue.record.arrivals.change(over: facts.periods.trend) > clients.count
             let cause = Self(
                 isCertain: loop.isLoop, redeliveriesPerSecond: loop.perSecond, acksPerSecond: loop.acksPerSecond,
                 period: loop.period,
-                isCrashing: queue.record.arrivals.change(over: facts.periods.trend) > clients.count,
+                isCrashing: isCrashing,
                 forwarder: facts.connectedForwarders.first { $0.consumes(queue.id) },
                 clients: clients.count == 1 ? clients : [])
             let users = cause.isCrashing ? clients.compactMap { $0.user.map { BrokerObject(.user, $0) } } : []
@@ -70,10 +72,10 @@ struct RedeliveryLoop: ProblemRule {
             return [Remedy("The target of the \(forwarder.title) refuses the messages. Make room there.")]
         }
         let isSlow = redeliveriesPerSecond < Self.slowRate && acksPerSecond == 0
-        let look = Remedy(
+        let checkLog = Remedy(
             "Look in the broker's log for missed heartbeats or a timeout. If so, the job is too long, and the message is fine."
         )
-        return (isSlow ? [look] : []) + [
+        return (isSlow ? [checkLog] : []) + [
             Remedy("Make the consumer reject the message without requeueing, so it goes to a dead-letter queue."),
             Remedy(.browse, "Stop the consumer, then find the message at the head of the queue and move it elsewhere."),
         ]

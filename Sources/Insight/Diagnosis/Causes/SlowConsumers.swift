@@ -80,19 +80,26 @@ struct SlowConsumers: ProblemRule {
         if starved != nil {
             return [Remedy("Give high-priority messages their own queue, or add consumers.")]
         }
-        guard let out = outPerSecond, consumers > 0 else { return [Remedy("Add consumers, or make them faster.")] }
-        let needed = min(Self.maxSuggestedConsumers, Double(consumers) * (out + size) / out).rounded(.down) + 1
+        guard let consumeRate = outPerSecond, consumers > 0 else {
+            return [Remedy("Add consumers, or make them faster.")]
+        }
+        let consumersToKeepUp = Double(consumers) * (consumeRate + size) / consumeRate
+        // Round up to more than that, so that the backlog also shrinks.
+        let minCount = min(Self.maxSuggestedConsumers, consumersToKeepUp).rounded(.down) + 1
         return [
             Remedy(
-                "Run at least \(Int(needed).grouped) consumers instead of \(consumers.grouped), or make them faster.")
+                "Run at least \(Int(minCount).grouped) consumers instead of \(consumers.grouped), or make them faster."
+            )
         ]
     }
 }
 
 extension QueueFacts {
+    /// The number of lower-priority messages that have long been waiting without a delivery; nil if there are none.
     fileprivate var starved: Int? {
-        let lower = record.outranked
-        let waited = min(lower.notFallenFor, lower.duration { $0 > 0 })
-        return waited >= max(facts.lag, min(lower.span, facts.patience)) ? lower.last : nil
+        let lowPriorityCount = record.outranked
+        let waitedFor = min(lowPriorityCount.notFallenFor, lowPriorityCount.duration { $0 > 0 })
+        let minWait = max(facts.lag, min(lowPriorityCount.span, facts.patience))
+        return waitedFor >= minWait ? lowPriorityCount.last : nil
     }
 }

@@ -13,7 +13,7 @@ struct StuckConsumer: ProblemRule {
     /// The evidence describes at most this many consumers.
     private static let maxListedHolders = 6
 
-    /// The stalled consumers, starting with the one that has been stalled the longest.
+    /// The stalled consumers, in the order of ``WorkWaits/holders``.
     let holders: [Holder]
     let consumers: Int
     let ready: Int
@@ -27,19 +27,19 @@ struct StuckConsumer: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            guard let holders = queue.waiting?.holders, let longest = holders.map(\.seconds).max(),
+            guard let holders = queue.waiting?.holders, let longestStall = holders.map(\.seconds).max(),
                 ConsumerTimeout(queue) == nil
             else { return nil }
-            let first = holders[0]
+            let firstHolder = holders[0]
             let isFirstJob = holders.allSatisfy { $0.held == 1 } && queue.latest.settled == 0
-            let acks = first.consumer?.channel?.map(\.settled).longer(than: longest) ?? queue.settled
+            let acks = firstHolder.consumer?.channel?.map(\.settled).longer(than: longestStall) ?? queue.settled
             return Self(
                 holders: holders, consumers: max(queue.consumers.count, holders.count), ready: queue.latest.ready,
                 acksPerSecond: queue.settled.rate(over: facts.patience), usualSeconds: queue.usualHold,
                 mayBeLongJob: queue.holdsScheduledTasks || isFirstJob,
-                secondsToTimeout: first.consumer.flatMap(queue.timeout).map { $0 - first.seconds },
+                secondsToTimeout: firstHolder.consumer.flatMap(queue.timeout).map { $0 - firstHolder.seconds },
                 forecast: queue.forecast
-            ).detection(.warning, queue.object, lasted: longest, chart: (.acks, acks))
+            ).detection(.warning, queue.object, lasted: longestStall, chart: (.acks, acks))
         }
     }
 
@@ -68,11 +68,10 @@ struct StuckConsumer: ProblemRule {
             return
                 "\(name) has held \(holder.held.counting("message")) for \(holder.seconds.asAge) without an ack.\(prefetch)"
         }
-        return lines
-            + (usualSeconds > 0
-                ? [
-                    "Before that, no message was held for much more than \((usualSeconds + Seconds(KeptCounters.step)).asAge)."
-                ] : [])
+        guard usualSeconds > 0 else { return lines }
+        return lines + [
+            "Before that, no message was held for much more than \((usualSeconds + Seconds(KeptCounters.step)).asAge)."
+        ]
     }
 
     var outlook: String? {
@@ -84,13 +83,14 @@ struct StuckConsumer: ProblemRule {
     }
 
     var remedies: [Remedy] {
-        let look = Remedy("Find out what the application is waiting for. If it is only slow, mute this problem.")
-        guard let client = clients.first, !mayBeLongJob else { return [look] }
+        let investigate = Remedy("Find out what the application is waiting for. If it is only slow, mute this problem.")
+        guard let client = clients.first, !mayBeLongJob else { return [investigate] }
         let count = Set(clients.map(\.connection)).count
-        let which = count > 1 ? "their \(count) connections" : "the connection of \(client.name)"
+        let connections = count > 1 ? "their \(count) connections" : "the connection of \(client.name)"
         return [
-            Remedy(.closeConnection, "Close \(which): the held messages are requeued, and may be processed twice."),
-            look,
+            Remedy(
+                .closeConnection, "Close \(connections): the held messages are requeued, and may be processed twice."),
+            investigate,
         ]
     }
 }

@@ -23,11 +23,12 @@ struct UnackedGrowth: ProblemRule {
             let window = surplus.period
             let unacked = queue.history.map(\.unacked)
             let limits = queue.consumers.map(\.prefetch)
+            let totalPrefetch = limits.contains(nil) ? nil : limits.reduce(0) { $0 + $1.asCount }
             return Self(
                 client: queue.busiestConsumer?.client, unacked: queue.latest.unacked,
                 deliveriesPerSecond: queue.settled.rate(over: window) + unacked.rate(over: window),
                 acksPerSecond: queue.settled.rate(over: window),
-                room: limits.contains(nil) ? nil : limits.reduce(0) { $0 + $1.asCount } - queue.latest.unacked
+                room: totalPrefetch.map { $0 - queue.latest.unacked }
             ).detection(.warning, queue.object, lasted: surplus.seconds, chart: (.unacked, unacked))
         }
     }
@@ -44,10 +45,9 @@ struct UnackedGrowth: ProblemRule {
     }
 
     var outlook: String? {
-        room.map {
-            "In \((Double($0) / max(size, Self.minGrowthPerSecond)).asAge) the prefetch is full, and deliveries stop."
-        }
-            ?? "Without a prefetch limit they keep piling up in the client."
+        guard let room else { return "Without a prefetch limit they keep piling up in the client." }
+        return
+            "In \((Double(room) / max(size, Self.minGrowthPerSecond)).asAge) the prefetch is full, and deliveries stop."
     }
 
     var remedies: [Remedy] {

@@ -28,7 +28,7 @@ package struct ClusterNode: Hashable, Sendable, Codable {
     package var isAway: Bool { state.isAway }
 }
 
-/// What is known of a cluster now: the state of each node, and who reaches whom.
+/// The current state of each node of a cluster, and which nodes can reach each other.
 package struct Cluster: Hashable, Sendable, Codable {
     /// What one node has reported directly.
     package struct Contact: Hashable, Sendable, Codable {
@@ -92,19 +92,21 @@ package struct Cluster: Hashable, Sendable, Codable {
     /// known.
     package var sides: [[String]] {
         func isApart(_ node: ClusterNode) -> Bool { node.state == .cutOff || node.state == .minority }
-        func reach(_ one: ClusterNode, _ other: ClusterNode) -> Bool {
+        func canReach(_ one: ClusterNode, _ other: ClusterNode) -> Bool {
             guard isAsked else { return !cutLinks.contains { Set($0.between) == [one.name, other.name] } }
             guard isApart(one) == isApart(other) else { return false }
             return !isApart(one) || contacts[one.name]?.reaches[other.name] != false
         }
-        guard nodes.contains(where: isApart), nodes.allSatisfy({ !isApart($0) || $0.seenFrom == nil }) else {
-            return []
-        }
+        // If only one observer reports that a node is apart, the link between those two may merely be cut.
+        let restsOnOneObserver = nodes.contains { isApart($0) && $0.seenFrom != nil }
+        guard nodes.contains(where: isApart), !restsOnOneObserver else { return [] }
         var sides: [[ClusterNode]] = []
         for node in nodes where node.isServing || isApart(node) {
-            let place = sides.firstIndex { $0.allSatisfy { reach($0, node) } }
-            if let place { sides[place].append(node) } else { sides.append([node]) }
+            let sideIndex = sides.firstIndex { $0.allSatisfy { canReach($0, node) } }
+            if let sideIndex { sides[sideIndex].append(node) } else { sides.append([node]) }
         }
-        return sides.count > 1 ? sides.map { $0.map(\.name) }.sorted { ($0.count, $0[0]) < ($1.count, $1[0]) } : []
+        guard sides.count > 1 else { return [] }
+        let namesBySide = sides.map { $0.map(\.name) }
+        return namesBySide.sorted { ($0.count, $0[0]) < ($1.count, $1[0]) }
     }
 }

@@ -6,27 +6,27 @@ extension ClusterLog {
 
     /// What the log has gained since an earlier state. Merging all excerpts reproduces the log.
     package func excerpt(since earlier: ClusterLog) -> ClusterTimeline {
-        let known = Set(earlier.events)
+        let earlierEvents = Set(earlier.events)
         var excerpt = ClusterTimeline(
             now: now, wallClock: wallClock, nodes: nodes.map { .init(name: $0.name, state: $0.state) },
-            events: events.filter { !known.contains($0) },
+            events: events.filter { !earlierEvents.contains($0) },
             clients: clients)
         excerpt.queues = queues.map { queue in
-            var part = ClusterTimeline.Queue(
+            var queueExcerpt = ClusterTimeline.Queue(
                 vhost: queue.id.vhost, name: queue.id.name, type: queue.type, leader: queue.leader,
                 members: queue.members, online: queue.online)
-            part.leaderlessAt = queue.leaderlessAt
-            guard let track = queue.track else { return part }
+            queueExcerpt.leaderlessAt = queue.leaderlessAt
+            guard let track = queue.track else { return queueExcerpt }
             let earlierEnd = earlier.queues.first { $0.id == queue.id }?.track?.end
-            let from = earlierEnd.map { $0 - Self.repeatedBuckets * ConfirmTrack.width }
+            let repeatFrom = earlierEnd.map { $0 - Self.repeatedBuckets * ConfirmTrack.width }
             // Start after the last bucket that is unrecorded, or that is too old to be repeated.
             let lastSkipped = track.buckets.indices.last {
-                track.buckets[$0] == nil || track.time(of: $0) < from ?? -.infinity
+                track.buckets[$0] == nil || track.time(of: $0) < repeatFrom ?? -.infinity
             }
-            let start = lastSkipped.map { $0 + 1 } ?? 0
-            part.start = track.time(of: start)
-            part.confirms = track.buckets[start...].compactMap { $0 }
-            return part
+            let firstBucket = lastSkipped.map { $0 + 1 } ?? 0
+            queueExcerpt.start = track.time(of: firstBucket)
+            queueExcerpt.confirms = track.buckets[firstBucket...].compactMap { $0 }
+            return queueExcerpt
         }
         return excerpt
     }

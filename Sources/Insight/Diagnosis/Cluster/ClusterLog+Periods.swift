@@ -21,7 +21,8 @@ extension ClusterLog {
         package var least: Double { max(0, until - from) }
         /// Its longest possible length; nil if one of its ends was not seen.
         package var most: Double? {
-            end.flatMap { isBeginUnknown || $0.state == .unknown ? nil : $0.at - begin.earliest }
+            guard let end, end.state != .unknown, !isBeginUnknown else { return nil }
+            return end.at - begin.earliest
         }
 
         init(_ begin: Event, _ state: NodeState?, until: Double) {
@@ -43,9 +44,9 @@ extension ClusterLog {
         for event in events where event.queue == nil {
             // An event without a node applies to all nodes.
             guard event.node == name || event.node.isEmpty else { continue }
-            let old = periods.last.flatMap { $0.end == nil ? $0.state : nil } ?? .running
-            guard let state = event.state(after: old), state != old else { continue }
-            if old != .running { periods[periods.count - 1].close(by: event) }
+            let previousState = periods.last.flatMap { $0.end == nil ? $0.state : nil } ?? .running
+            guard let state = event.state(after: previousState), state != previousState else { continue }
+            if previousState != .running { periods[periods.count - 1].close(by: event) }
             if state != .running { periods.append(Period(event, state, until: now)) }
         }
         return periods
@@ -55,12 +56,12 @@ extension ClusterLog {
     package func periods(of queue: Queue) -> [Period] {
         var periods: [Period] = []
         for event in events where event.isAbout(queue.id) {
-            let open = periods.indices.last.flatMap { periods[$0].end == nil ? $0 : nil }
+            let openIndex = periods.indices.last.flatMap { periods[$0].end == nil ? $0 : nil }
             switch event.kind {
             case .observed where event.state == .unknown, .leaderElected, .promoted, .available:
-                if let open { periods[open].close(by: event) }
+                if let openIndex { periods[openIndex].close(by: event) }
             case .leaderLost, .unavailable, .observed:
-                if open == nil { periods.append(Period(event, nil, until: queue.leaderlessAt ?? now)) }
+                if openIndex == nil { periods.append(Period(event, nil, until: queue.leaderlessAt ?? now)) }
                 // A polled queue may have had a leader between two polls, so the period is certain only from this event
                 // on.
                 if isPolled { periods[periods.count - 1].from = event.at }
@@ -73,30 +74,31 @@ extension ClusterLog {
 
     /// The watched queues, plus placeholders for queues that are no longer watched but appear in events.
     package var knownQueues: [Queue] {
-        var known = queues
+        var allQueues = queues
         for event in events {
-            guard let name = event.queue, !known.contains(where: { event.isAbout($0.id) }) else { continue }
+            guard let name = event.queue, !allQueues.contains(where: { event.isAbout($0.id) }) else { continue }
             let id = QueueID(vhost: event.vhost ?? "", name: name)
-            known.append(Queue(id: id, type: .other(""), leader: nil, members: [], online: [], leaderlessAt: 0))
+            allQueues.append(Queue(id: id, type: .other(""), leader: nil, members: [], online: [], leaderlessAt: 0))
         }
-        return known
+        return allQueues
     }
 
     /// The times in which a link was cut or slow, oldest first.
     package var linkPeriods: [Period] {
         var periods: [Period] = []
         for event in events {
-            let open = periods.lastIndex { $0.end == nil && $0.begin.link == event.link }
+            let openIndex = periods.lastIndex { $0.end == nil && $0.begin.link == event.link }
             if event.node.isEmpty {
-                for place in periods.indices where periods[place].end == nil { periods[place].close(by: event) }
+                // An event without a node starts an unobserved time, which ends the periods of all links.
+                for index in periods.indices where periods[index].end == nil { periods[index].close(by: event) }
             } else if case .link(_, _, let fault)? = event.fault {
-                if let open { periods[open].close(by: event) }
+                if let openIndex { periods[openIndex].close(by: event) }
                 if fault != .heal { periods.append(Period(event, nil, until: now)) }
-            } else if case .node(let healed, .heal)? = event.fault {
+            } else if case .node(let healedNode, .heal)? = event.fault {
                 // Healing a node heals all its links.
-                for place in periods.indices
-                where periods[place].end == nil && periods[place].begin.link?.contains(healed) == true {
-                    periods[place].close(by: event)
+                for index in periods.indices
+                where periods[index].end == nil && periods[index].begin.link?.contains(healedNode) == true {
+                    periods[index].close(by: event)
                 }
             }
         }
@@ -105,10 +107,12 @@ extension ClusterLog {
 
     /// The times in which no node answered the console, or in which the console did not run, oldest first.
     package var unobserved: [Period] {
-        events.enumerated().filter { $1.node.isEmpty }.map { place, event in
+        events.enumerated().filter { $0.element.node.isEmpty }.map { index, event in
             var period = Period(event, .unknown, until: now)
-            period.end = events[place...].first {
-                $0.queue == nil && $0.state(after: .running).map { $0 != .unknown } == true
+            // The period ends as soon as the state of any node is known again.
+            period.end = events[index...].first { laterEvent in
+                guard laterEvent.queue == nil, let state = laterEvent.state(after: .running) else { return false }
+                return state != .unknown
             }
             period.until = period.end?.at ?? now
             return period

@@ -47,7 +47,9 @@ package struct ClusterLog: Hashable, Sendable {
         /// Whether the queue may have a leader although none is known, because no recent response showed it without
         /// one.
         package func isLeaderUnknown(at now: Double) -> Bool {
-            leaderlessAt.map { $0 == 0 || now - $0 > ClusterLog.maxLeaderlessAge } == true
+            guard let leaderlessAt else { return false }
+            let wasNeverSeenLeaderless = leaderlessAt == 0
+            return wasNeverSeenLeaderless || now - leaderlessAt > ClusterLog.maxLeaderlessAge
         }
         /// Whether the queue has no leader because too few of its members are up.
         package var isInMinority: Bool {
@@ -122,10 +124,11 @@ package struct ClusterLog: Hashable, Sendable {
         let timelineStart = answer.now - Double(ClusterTimeline.secondsMax) * 1_000
         guard now > 0, now < timelineStart else { return }
         append(Event(at: now, kind: .observed, node: "", state: .unknown))
-        for node in answer.nodes
-        where !answer.events.contains(where: {
-            $0.node == node.name && $0.queue == nil && $0.state(after: .running) != nil
-        }) {
+        for node in answer.nodes {
+            let hasChangedState = answer.events.contains {
+                $0.node == node.name && $0.queue == nil && $0.state(after: .running) != nil
+            }
+            if hasChangedState { continue }
             append(Event(at: timelineStart, kind: .observed, node: node.name, state: node.state))
         }
     }
@@ -139,7 +142,9 @@ package struct ClusterLog: Hashable, Sendable {
     /// Applies the node states that a cluster reports about itself, and dates them from the events.
     package mutating func setStates(_ states: [(name: String, state: NodeState)]) {
         cluster.nodes = states.map { name, state in
-            if let known = cluster[name], known.state == state, known.since != nil { return known }
+            if let existingNode = cluster[name], existingNode.state == state, existingNode.since != nil {
+                return existingNode
+            }
             var node = ClusterNode(name: name, state: state)
             if state != .running, let period = periods(ofNode: name).last, period.end == nil {
                 node.since = period.from
@@ -158,37 +163,39 @@ package struct ClusterLog: Hashable, Sendable {
 
     /// Adds an event, which may be dated before the last ones.
     mutating func append(_ event: Event) {
-        events.insert(event, at: events.lastIndex { $0.at <= event.at }.map { $0 + 1 } ?? 0)
+        let predecessorIndex = events.lastIndex { $0.at <= event.at }
+        events.insert(event, at: predecessorIndex.map { $0 + 1 } ?? 0)
         guard events.count > Self.maxEvents else { return }
         // Drop the oldest queue event if queue events fill more than half of the log, and otherwise the oldest node
         // event. Elections are frequent, and must not push out the failures that caused them.
-        let isOfQueues = events.count { $0.queue != nil } > Self.maxEvents / 2
-        events.remove(at: events.firstIndex { ($0.queue != nil) == isOfQueues } ?? 0)
+        let dropsQueueEvent = events.count { $0.queue != nil } > Self.maxEvents / 2
+        events.remove(at: events.firstIndex { ($0.queue != nil) == dropsQueueEvent } ?? 0)
         hasDroppedEvents = true
     }
 
     mutating func update(_ watched: [ClusterTimeline.Queue]) {
-        queues = watched.map { seen in
-            let id = QueueID(vhost: seen.vhost, name: seen.name)
+        queues = watched.map { report in
+            let id = QueueID(vhost: report.vhost, name: report.name)
             var queue =
                 queues.first { $0.id == id }
-                ?? Queue(id: id, type: seen.type, leader: seen.leader, members: seen.members, online: seen.online)
-            queue.type = seen.type
-            queue.members = seen.members
-            queue.online = seen.online
-            queue.leader = seen.leader
-            queue.leaderlessAt = seen.leaderlessAt
-            if queue.leaders.isEmpty || queue.leaders.last?.leader != seen.leader {
+                ?? Queue(
+                    id: id, type: report.type, leader: report.leader, members: report.members, online: report.online)
+            queue.type = report.type
+            queue.members = report.members
+            queue.online = report.online
+            queue.leader = report.leader
+            queue.leaderlessAt = report.leaderlessAt
+            if queue.leaders.isEmpty || queue.leaders.last?.leader != report.leader {
                 // Two answers with the same time: the later one is right.
                 if queue.leaders.last?.from == now { queue.leaders.removeLast() }
-                queue.leaders.append(Leadership(from: now, leader: seen.leader))
+                queue.leaders.append(Leadership(from: now, leader: report.leader))
                 if queue.leaders.count > Self.maxLeaders { queue.leaders.removeFirst() }
             }
-            if !seen.confirms.isEmpty {
+            if !report.confirms.isEmpty {
                 if queue.track == nil {
-                    queue.track = ConfirmTrack(start: seen.start, confirms: seen.confirms)
+                    queue.track = ConfirmTrack(start: report.start, confirms: report.confirms)
                 } else {
-                    queue.track?.merge(start: seen.start, confirms: seen.confirms, keeping: Self.span)
+                    queue.track?.merge(start: report.start, confirms: report.confirms, keeping: Self.span)
                 }
             }
             return queue
@@ -203,32 +210,33 @@ package struct ClusterLog: Hashable, Sendable {
             event.text = ""
             return event
         }
-        let known = Dictionary(events.enumerated().map { (withoutText($0.element), $0.offset) }) { $1 }
-        var fresh: [Event] = []
+        let indexByEvent = Dictionary(events.enumerated().map { (withoutText($0.element), $0.offset) }) { $1 }
+        var newEvents: [Event] = []
         for event in newer {
-            if let place = known[withoutText(event)] {
-                events[place] = event
-            } else if isPolled || !isSameLoss(event, among: events + fresh) {
-                fresh.append(event)
+            if let index = indexByEvent[withoutText(event)] {
+                events[index] = event
+            } else if isPolled || !isSameLoss(event, among: events + newEvents) {
+                newEvents.append(event)
             }
         }
-        for event in fresh { append(event) }
+        for event in newEvents { append(event) }
     }
 
     /// Whether an event is a second report of a leader loss that is already in the log. The deposed leader notices the
     /// loss later than the other members, so a timeline that begins between the two reports contains only the later
     /// one.
-    private func isSameLoss(_ event: ClusterTimeline.Event, among known: [ClusterTimeline.Event]) -> Bool {
+    private func isSameLoss(_ event: ClusterTimeline.Event, among loggedEvents: [ClusterTimeline.Event]) -> Bool {
         guard event.kind == .leaderLost else { return false }
-        let ofLeader = known.filter {
+        let earlierEvents = loggedEvents.filter {
             $0.node == event.node && $0.queue.exact == event.queue.exact && $0.vhost.exact == event.vhost.exact
                 && $0.at <= event.at
         }
         // If the node was elected again since its last loss, this is another one.
-        guard let last = ofLeader.last(where: { $0.kind == .leaderLost || $0.kind == .leaderElected }) else {
+        guard let lastChange = earlierEvents.last(where: { $0.kind == .leaderLost || $0.kind == .leaderElected }) else {
             return false
         }
-        return last.kind == .leaderLost && last.term == event.term && event.at - last.at <= Incident.consequenceSpan
+        return lastChange.kind == .leaderLost && lastChange.term == event.term
+            && event.at - lastChange.at <= Incident.consequenceSpan
     }
 
     /// Updates a frozen recording from a newer one: copies the time, the nodes and later events, and appends confirms
@@ -240,18 +248,19 @@ package struct ClusterLog: Hashable, Sendable {
         cluster = newer.cluster
         clients = newer.clients
         merge(newer.events)
-        for place in queues.indices {
-            guard let seen = newer.queues.first(where: { $0.id == queues[place].id }) else { continue }
-            queues[place].leader = seen.leader
-            queues[place].leaders = seen.leaders
-            queues[place].leaderlessAt = seen.leaderlessAt
-            queues[place].members = seen.members
-            queues[place].online = seen.online
-            if let track = seen.track, queues[place].track?.extend(by: track, atMost: 2 * Self.span) == true {
-                continue
+        for index in queues.indices {
+            guard let newerQueue = newer.queues.first(where: { $0.id == queues[index].id }) else { continue }
+            queues[index].leader = newerQueue.leader
+            queues[index].leaders = newerQueue.leaders
+            queues[index].leaderlessAt = newerQueue.leaderlessAt
+            queues[index].members = newerQueue.members
+            queues[index].online = newerQueue.online
+            if let track = newerQueue.track {
+                let hasRoomLeft = queues[index].track?.extend(by: track, atMost: 2 * Self.span) == true
+                if hasRoomLeft { continue }
             }
-            guard queues[place].recoveredAt == nil, let last = queues[place].track?.lastConfirm else { continue }
-            queues[place].recoveredAt = seen.track?.firstConfirm(after: last)
+            guard queues[index].recoveredAt == nil, let lastConfirm = queues[index].track?.lastConfirm else { continue }
+            queues[index].recoveredAt = newerQueue.track?.firstConfirm(after: lastConfirm)
         }
     }
 

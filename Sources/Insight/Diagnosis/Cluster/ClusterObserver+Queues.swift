@@ -51,14 +51,14 @@ extension ClusterObserver {
 
     /// Drops the queues that are no longer watched, and puts the others in this order.
     package mutating func watch(_ ids: [QueueID]) {
-        let kept = ids.compactMap { id in queues.first { $0.report.id == id } }
-        guard kept.map(\.report.id) != queues.map(\.report.id) else { return }
+        let remainingQueues = ids.compactMap { id in queues.first { $0.report.id == id } }
+        guard remainingQueues.map(\.report.id) != queues.map(\.report.id) else { return }
         // Mark dropped queues as unknown. The end of their outages will not be seen, so the log must not show them as
         // ongoing.
-        for place in queues.indices where !ids.contains(queues[place].report.id) {
-            update(at: place, to: (.unknown, nil, nil))
+        for index in queues.indices where !ids.contains(queues[index].report.id) {
+            update(at: index, to: (.unknown, nil, nil))
         }
-        queues = kept
+        queues = remainingQueues
         updateQueues()
     }
 
@@ -66,7 +66,7 @@ extension ClusterObserver {
     package mutating func record(_ reports: [QueueLeadership], from: Double) {
         guard from >= blindAt, !cluster.isDivided else { return }
         for report in reports {
-            guard let place = queues.firstIndex(where: { $0.report.id == report.id }) else {
+            guard let index = queues.firstIndex(where: { $0.report.id == report.id }) else {
                 queues.append(WatchedQueue(report: report, reportedAt: from - Self.listAge...log.now))
                 continue
             }
@@ -75,60 +75,68 @@ extension ClusterObserver {
                 continue
             }
             // Ignore a list that may be out of date: one that was stalled, or that was requested soon after a change.
-            let changed = cluster.nodes.filter { report.leader == nil || $0.name == report.leader }.compactMap(\.since)
-            guard from - Self.listAge >= queues[place].reportedAt.lowerBound, log.now - from < Self.maxListDelay,
-                !report.isReplicated || changed.allSatisfy({ from - $0 > Self.listAge })
-            else { continue }
-            take(report, at: place, from - Self.listAge)
+            let relevantNodes = cluster.nodes.filter { report.leader == nil || $0.name == report.leader }
+            let followsNodeChange = relevantNodes.compactMap(\.since).contains { from - $0 <= Self.listAge }
+            let isNewerThanLastReport = from - Self.listAge >= queues[index].reportedAt.lowerBound
+            let wasStalled = log.now - from >= Self.maxListDelay
+            guard isNewerThanLastReport, !wasStalled else { continue }
+            if report.isReplicated, followsNodeChange { continue }
+            take(report, at: index, from - Self.listAge)
         }
         updateQueues()
     }
 
     /// Records what the members of a watched queue report about themselves. `from` is when the request was sent.
     package mutating func record(_ members: [ReplicaStatus], of id: QueueID, from: Double) {
-        guard let place = queues.firstIndex(where: { $0.report.id == id }), from >= blindAt,
-            from >= queues[place].reportedAt.lowerBound
+        guard let index = queues.firstIndex(where: { $0.report.id == id }), from >= blindAt,
+            from >= queues[index].reportedAt.lowerBound
         else { return }
         // Skip reports from the minority side of a partition, which does not know the leader. Also wait until the
         // missed nodes are judged to be away, so that the cause of a loss is logged before its effect.
-        let missed = members.filter { NodeSignal.Reach($0).isMiss }.map { cluster[$0.node] }
-        guard members.contains(where: \.isUp), missed.allSatisfy({ $0?.isAway != false }),
-            missed.count * 2 < members.count || missed.allSatisfy({ $0?.isAway == true })
-        else { return }
-        var report = queues[place].report
+        let missedNodes = members.filter { NodeSignal.Reach($0).isMiss }.map { cluster[$0.node] }
+        let awaitsVerdict = missedNodes.contains { $0?.isAway == false }
+        let reachesMajority = missedNodes.count * 2 < members.count
+        let areAllMissedNodesAway = missedNodes.allSatisfy { $0?.isAway == true }
+        guard members.contains(where: \.isUp), !awaitsVerdict else { return }
+        guard reachesMajority || areAllMissedNodesAway else { return }
+        var report = queues[index].report
         report.apply(members)
         if let term = report.term { record(terms: [id: term], from: from) }
-        take(report, at: place, from)
+        take(report, at: index, from)
         updateQueues()
         for node in catchingUp.sorted() where cluster[node]?.state == .running && report.caughtUp.contains(node) {
-            let own = queues.filter { !$0.report.replicas.isEmpty && $0.report.members.contains(node) }
-            guard own.allSatisfy({ $0.report.caughtUp.contains(node) }) else { continue }
+            let hostedQueues = queues.filter { !$0.report.replicas.isEmpty && $0.report.members.contains(node) }
+            guard hostedQueues.allSatisfy({ $0.report.caughtUp.contains(node) }) else { continue }
             catchingUp.remove(node)
             log.append(Event(at: log.now, notBefore: cluster[node]?.notBefore ?? from, kind: .caughtUp, node: node))
         }
     }
 
-    private mutating func take(_ report: QueueLeadership, at place: Int, _ from: Double) {
-        queues[place].leaderlessReports = report.leader == nil ? queues[place].leaderlessReports + 1 : 0
-        queues[place].report = report
-        queues[place].reportedAt = from...max(from, log.now)
+    private mutating func take(_ report: QueueLeadership, at index: Int, _ from: Double) {
+        queues[index].leaderlessReports = report.leader == nil ? queues[index].leaderlessReports + 1 : 0
+        queues[index].report = report
+        queues[index].reportedAt = from...max(from, log.now)
     }
 
     /// Records when the Raft terms of the watched queues rise. This dates an election, because a member raises the term
     /// when it becomes a candidate, and wins within milliseconds (Ongaro, "Consensus: Bridging Theory and Practice",
     /// §9.6).
     package mutating func record(terms: [QueueID: Int], from: Double) {
-        for (place, queue) in queues.enumerated() {
+        for (index, queue) in queues.enumerated() {
             guard let number = terms[queue.report.id], number >= queue.term?.number ?? 0 else { continue }
-            let began = queue.term.flatMap { number > $0.number ? min($0.seenAt, log.now)...log.now : $0.began }
-            queues[place].term = (number, from, began)
+            var began = queue.term?.began
+            if let previousTerm = queue.term, number > previousTerm.number {
+                began = min(previousTerm.seenAt, log.now)...log.now
+            }
+            queues[index].term = (number, from, began)
         }
     }
 
     /// Whether a node is unavailable to this queue, which depends on the queue's type. A node in a minority still
     /// serves its classic queues, and a drained node has stopped its members of replicated queues.
     private func isAway(_ node: ClusterNode, for queue: QueueLeadership) -> Bool {
-        queue.needsMajority ? node.state != .running && node.state != .unknown : node.isAway && node.state != .minority
+        if queue.needsMajority { return node.state != .running && node.state != .unknown }
+        return node.isAway && node.state != .minority
     }
 
     /// The status of a queue, the node that has caused it, and when it was last confirmed.
@@ -138,9 +146,12 @@ extension ClusterObserver {
         let report = queue.report
         let reportedAt = queue.reportedAt.lowerBound
         let nodes = report.members.compactMap { cluster[$0] }
-        let away = nodes.filter { isAway($0, for: report) }.sorted { $0.since ?? 0 < $1.since ?? 0 }
-        let isDown = report.needsMajority ? away.count * 2 >= report.members.count : away.count == report.members.count
-        if isDown, let cause = away.last { return (.down, cause, away.compactMap { lastSeen[$0.name]?.at }.min()) }
+        let awayNodes = nodes.filter { isAway($0, for: report) }.sorted { $0.since ?? 0 < $1.since ?? 0 }
+        let isDown =
+            report.needsMajority ? awayNodes.count * 2 >= report.members.count : awayNodes.count == report.members.count
+        if isDown, let cause = awayNodes.last {
+            return (.down, cause, awayNodes.compactMap { lastSeen[$0.name]?.at }.min())
+        }
         guard report.isReplicated else {
             guard let home = nodes.first ?? report.leader.map({ ClusterNode(name: $0, state: .running) }),
                 home.isServing
@@ -160,14 +171,16 @@ extension ClusterObserver {
         }
         guard let leader = report.leader else {
             // A transfer of leadership between two running nodes is not a loss.
-            if !queue.isLost, away.isEmpty, queue.leaderlessReports < 2 { return (queue.status, nil, nil) }
+            if !queue.isLost, awayNodes.isEmpty, queue.leaderlessReports < 2 { return (queue.status, nil, nil) }
             return (.electing, nil, report.replicas.isEmpty ? nil : reportedAt)
         }
         guard let node = cluster[leader] else { return (.led(by: leader), nil, reportedAt) }
         // Only a leader that is away or degraded counts as lost, because a drained node hands its queues over.
         if node.isAway || node.state == .degraded { return (wellAt[leader] == nil ? .unknown : .electing, node, nil) }
         if node.state == .unknown { return (.unknown, nil, nil) }
-        if queue.isLost, queue.reportedAt.upperBound < nodes.compactMap(\.since).max() ?? 0 {
+        // A report from before the last change of a member's node cannot show that the queue has a leader again.
+        let lastNodeChange = nodes.compactMap(\.since).max() ?? 0
+        if queue.isLost, queue.reportedAt.upperBound < lastNodeChange {
             return (.electing, nil, nil)
         }
         return (.led(by: leader), nil, reportedAt)
@@ -175,14 +188,14 @@ extension ClusterObserver {
 
     /// Compares the status of each queue with its last one, and logs the changes.
     mutating func updateQueues() {
-        for place in queues.indices { update(at: place, to: status(of: queues[place])) }
+        for index in queues.indices { update(at: index, to: status(of: queues[index])) }
         log.update(
             zip(queues, leaderships).map { watched, queue in
-                var line = ClusterTimeline.Queue(
+                var entry = ClusterTimeline.Queue(
                     vhost: queue.id.vhost, name: queue.id.name, type: queue.type, leader: queue.leader,
                     members: queue.members, online: queue.online)
-                if queue.leader == nil { line.leaderlessAt = watched.status == .unknown ? 0 : watched.seenAt ?? 0 }
-                return line
+                if queue.leader == nil { entry.leaderlessAt = watched.status == .unknown ? 0 : watched.seenAt ?? 0 }
+                return entry
             })
     }
 
@@ -190,15 +203,17 @@ extension ClusterObserver {
     /// down, because they may still form a majority for the clients on their side.
     private func lossOfMajority(among members: [String]) -> String {
         let states = members.compactMap { cluster[$0]?.state }
-        let apart = states.count { $0 == .cutOff || $0 == .minority }
-        guard apart * 2 <= members.count else { return "\(apart) of its \(members.count) members are cut off" }
+        let cutOffCount = states.count { $0 == .cutOff || $0 == .minority }
+        guard cutOffCount * 2 <= members.count else {
+            return "\(cutOffCount) of its \(members.count) members are cut off"
+        }
         return "only \(states.count { $0 == .running }) of \(members.count) members up"
     }
 
     /// Logs the change of one queue, if it has a new status.
-    private mutating func update(at place: Int, to new: Judgement) {
-        var queue = queues[place]
-        defer { queues[place] = queue }
+    private mutating func update(at index: Int, to new: Judgement) {
+        var queue = queues[index]
+        defer { queues[index] = queue }
         let old = queue
         let report = queue.report
         // After a long gap in observation, log a new loss even if the status is the same, because a leader that no
@@ -218,7 +233,8 @@ extension ClusterObserver {
         case .led(let leader):
             queue.leader = (leader, report.term)
             queue.isLost = false
-            guard old.isLost || old.leader.map({ $0.node != leader }) == true else { return }
+            let hasLeaderChanged = old.leader.map { $0.node != leader } == true
+            guard old.isLost || hasLeaderChanged else { return }
             // A leader that regains its majority continues without an election.
             let mayHaveNewTerm = report.term == nil || report.term != old.leader?.term
             let isElected = report.isReplicated && mayHaveNewTerm
@@ -226,6 +242,7 @@ extension ClusterObserver {
             event.node = leader
             event.term = report.term
             event.notBefore = event.notBefore ?? old.seenAt
+            // If the start of the leader's term was seen, that dates the election more precisely.
             if let term = old.term, term.number == report.term, let began = term.began,
                 began.upperBound > old.seenAt ?? 0
             {
@@ -261,8 +278,8 @@ extension ClusterObserver {
             event.kind = .observed
             event.state = .unknown
         }
-        let last = log.events.last { $0.isAbout(report.id) }
-        event.at = max(event.at, last?.at ?? 0)
+        let previousEvent = log.events.last { $0.isAbout(report.id) }
+        event.at = max(event.at, previousEvent?.at ?? 0)
         event.notBefore = event.notBefore.map { min($0, event.at) }
         log.append(event)
     }

@@ -124,17 +124,22 @@ package struct ClusterObserver: Sendable {
     package mutating func record(_ signal: NodeSignal) {
         guard signal.from >= blindAt, signal.isAnswered || heardAt != nil else { return }
         if signal.isAnswered {
-            hear(ofTime: signal.to - signal.from > NodeEvidence.waitTime ? signal.from : log.now)
+            // A stalled response may contain data that is as old as its request.
+            let wasStalled = signal.to - signal.from > NodeEvidence.waitTime
+            hear(ofTime: wasStalled ? signal.from : log.now)
         } else if case .heartbeat(let answer) = signal.answer {
             failure = answer
         }
-        let names = evidence.names
+        let previousNames = evidence.names
         let wasListed = evidence.listedAt != nil
-        let changedAt = evidence.changedAt
+        let previousChange = evidence.changedAt
         evidence.record(signal, known: cluster)
-        if evidence.names != names { updateMembership(isNews: wasListed && evidence.alone.isEmpty, signal) }
+        if evidence.names != previousNames {
+            // The first list, or a list that may come from a stray node, does not show that a node joined or left.
+            updateMembership(logsChanges: wasListed && evidence.alone.isEmpty, signal)
+        }
         // Skip judging the nodes after a successful heartbeat that changed nothing, which is the usual case.
-        if signal.answer != .heartbeat(.answers) || evidence.changedAt != changedAt { judge() }
+        if signal.answer != .heartbeat(.answers) || evidence.changedAt != previousChange { judge() }
         if case .list(_, _, let statistics?) = signal.answer { findRestarts(statistics.uptimes, signal) }
         judgeContact()
     }
@@ -167,17 +172,17 @@ package struct ClusterObserver: Sendable {
 
     // MARK: Nodes
 
-    private mutating func updateMembership(isNews: Bool, _ signal: NodeSignal) {
+    private mutating func updateMembership(logsChanges: Bool, _ signal: NodeSignal) {
         for node in cluster.nodes where !evidence.names.contains(node.name) {
             let seenAt = lastSeen.removeValue(forKey: node.name)?.at
-            if isNews {
+            if logsChanges {
                 log.append(Event(at: signal.to, notBefore: seenAt ?? signal.to, kind: .removed, node: node.name))
             }
         }
-        let known = cluster
+        let previousCluster = cluster
         log.cluster.nodes = evidence.names.sorted().map { name in
-            if let node = known[name] { return node }
-            guard isNews else { return ClusterNode(name: name, state: .unknown) }
+            if let node = previousCluster[name] { return node }
+            guard logsChanges else { return ClusterNode(name: name, state: .unknown) }
             log.append(Event(at: signal.to, notBefore: signal.from - Self.maxSilence, kind: .joined, node: name))
             joining[name] = signal.to
             return ClusterNode(name: name, state: .unknown)
@@ -190,17 +195,18 @@ package struct ClusterObserver: Sendable {
         for (name, uptime) in uptimes.sorted(by: <) {
             guard let node = cluster[name], node.isServing else { continue }
             let start = signal.to - Double(uptime)
-            guard let old = starts.updateValue((start, signal.from), forKey: name), start > old.at + Self.startError,
-                start > old.seenAt - Self.maxDelay
-            else { continue }
+            guard let previousStart = starts.updateValue((start, signal.from), forKey: name) else { continue }
+            let hasRestarted =
+                start > previousStart.at + Self.startError && start > previousStart.seenAt - Self.maxDelay
+            guard hasRestarted else { continue }
             // Look for an outage in the log that already covers this restart. It may be dated after the start, because
             // the node may already have been starting when a poll first missed it.
-            let latestMiss = old.seenAt < blindAt ? start : start + Self.startError
+            let latestMiss = previousStart.seenAt < blindAt ? start : start + Self.startError
             let wasSeenAway = log.periods(ofNode: name).contains {
-                $0.state?.isAway == true && $0.from <= latestMiss && $0.end?.at ?? .infinity >= old.seenAt
+                $0.state?.isAway == true && $0.from <= latestMiss && $0.end?.at ?? .infinity >= previousStart.seenAt
             }
             guard !wasSeenAway else { continue }
-            let servedAt = max(old.seenAt, servedUntil[name].flatMap { $0 < start ? $0 : nil } ?? 0)
+            let servedAt = max(previousStart.seenAt, servedUntil[name].flatMap { $0 < start ? $0 : nil } ?? 0)
             let backAt = node.since.flatMap { $0 > start ? $0 : nil } ?? signal.to
             log.append(Event(at: backAt, notBefore: min(servedAt, backAt), kind: .restarted, node: name))
         }
@@ -219,20 +225,20 @@ package struct ClusterObserver: Sendable {
                 on: node, seenAt: seenAt, wasWell: lastSeen[node.name]?.state.isServing != false, in: cluster)
             if let joinedAt = joining[node.name] {
                 if verdict?.state.isServing == true || now - joinedAt > Self.maxJoinTime { joining[node.name] = nil }
-                if let found = verdict, found.state == .down || found.state == .starting {
+                if let proposal = verdict, proposal.state == .down || proposal.state == .starting {
                     verdict = NodeEvidence.Verdict(
-                        state: .starting, since: joinedAt, seenAt: max(joinedAt, found.seenAt), notBefore: joinedAt,
+                        state: .starting, since: joinedAt, seenAt: max(joinedAt, proposal.seenAt), notBefore: joinedAt,
                         evidence: "is joining the cluster")
                 }
             }
             // Evidence from before the last change says nothing new.
-            if let found = verdict, found.state != node.state, found.state != .unknown {
-                let predatesState = found.seenAt < node.since ?? 0 && node.state != .unknown
-                let predatesLastSighting = found.seenAt <= seenAt && node.state != .running
+            if let proposal = verdict, proposal.state != node.state, proposal.state != .unknown {
+                let predatesState = proposal.seenAt < node.since ?? 0 && node.state != .unknown
+                let predatesLastSighting = proposal.seenAt <= seenAt && node.state != .running
                 if predatesState || predatesLastSighting { verdict = nil }
             }
-            let hasNoNewEvidence = verdict?.seenAt ?? -.infinity <= seenAt
-            let keepsState = verdict?.state ?? node.state == node.state
+            let hasNoNewEvidence = (verdict?.seenAt ?? -.infinity) <= seenAt
+            let keepsState = verdict == nil || verdict?.state == node.state
             if hasNoNewEvidence, keepsState, let doubt = doubt(about: node, at: now) {
                 verdict = unknown(since: now, doubt)
             }
@@ -244,31 +250,35 @@ package struct ClusterObserver: Sendable {
 
     /// Why the last known state of a node without new evidence can no longer be trusted; nil while it can.
     private func doubt(about node: ClusterNode, at now: Double) -> String? {
-        guard let last = lastSeen[node.name] else { return nil }
-        if node.isServing, now - last.notedAt > Self.lifetimeBesideMinority,
-            let other = cluster.nodes.first(where: { $0.state == .minority && $0.since ?? now >= last.at })
+        guard let lastSighting = lastSeen[node.name] else { return nil }
+        if node.isServing, now - lastSighting.notedAt > Self.lifetimeBesideMinority,
+            let minorityPeer = cluster.nodes.first(where: {
+                $0.state == .minority && $0.since ?? now >= lastSighting.at
+            })
         {
-            return "is unreachable from \(other.name), which may itself be cut off"
+            return "is unreachable from \(minorityPeer.name), which may itself be cut off"
         }
-        if node.isServing, now - last.notedAt > Self.maxSilence, evidence.isMissed(node.name, after: last.at) {
+        if node.isServing, now - lastSighting.notedAt > Self.maxSilence,
+            evidence.isMissed(node.name, after: lastSighting.at)
+        {
             return "is missed by some of the nodes that were asked"
         }
-        let awaitedSince = max(last.notedAt, evidence.answeringSince(node.name) ?? 0)
+        let awaitedSince = max(lastSighting.notedAt, evidence.answeringSince(node.name) ?? 0)
         if [.down, .stopped, .silent].contains(node.state), now - awaitedSince > Self.rejoinTime,
-            evidence.lastSign(of: node.name) > last.at
+            evidence.lastSign(of: node.name) > lastSighting.at
         {
             return "responds again, but is not yet known to have rejoined its peers"
         }
         let lifetime = Self.lifetime + 2 * pace + (cluster.hasHangingLists ? Self.stalledListAllowance : 0)
-        return now - last.notedAt > lifetime ? "is missing from recent responses" : nil
+        return now - lastSighting.notedAt > lifetime ? "is missing from recent responses" : nil
     }
 
     /// Applies a verdict to a node, and logs an event if its state changes.
     ///
     /// - Parameter isQuiet: Logs no event for a running node, because one event stands for all nodes.
     private mutating func change(_ old: ClusterNode, to verdict: NodeEvidence.Verdict, isQuiet: Bool = false) {
-        guard let place = cluster.nodes.firstIndex(where: { $0.name == old.name }) else { return }
-        let last = lastSeen[old.name]
+        guard let index = cluster.nodes.firstIndex(where: { $0.name == old.name }) else { return }
+        let lastSighting = lastSeen[old.name]
         let state = verdict.state
         var node = old
         if state != old.state || state != .unknown {
@@ -276,29 +286,31 @@ package struct ClusterObserver: Sendable {
             node.seenFrom = verdict.seenFrom
         }
         if state != old.state {
-            let wasRunning = (last?.state ?? .running) == .running
-            let isFromWell = wasRunning && state != .running && state != .unknown
-            var notBefore = isFromWell ? verdict.notBefore.flatMap { $0.isFinite ? $0 : nil } : last?.at
+            let wasRunning = (lastSighting?.state ?? .running) == .running
+            let stopsRunning = wasRunning && state != .running && state != .unknown
+            var notBefore = stopsRunning ? verdict.notBefore.flatMap { $0.isFinite ? $0 : nil } : lastSighting?.at
             var since = verdict.since > notBefore ?? -.infinity ? verdict.since : max(verdict.seenAt, notBefore ?? 0)
             since = min(log.now, max(since, old.since ?? 0, blindAt))
-            if isFromWell { wellAt[old.name] = notBefore }
-            if old.state == .unknown, last?.state == state { notBefore = nil }
+            if stopsRunning { wellAt[old.name] = notBefore }
+            if old.state == .unknown, lastSighting?.state == state { notBefore = nil }
             node.state = state
             node.since = since
             node.notBefore = notBefore.map { min($0, since) }
-            if last == nil, state == .running {
+            if lastSighting == nil, state == .running {
                 node.since = nil
             } else if !isQuiet || old.state != .running {
-                log.append(event(of: node, after: last?.state ?? .running))
+                log.append(event(of: node, after: lastSighting?.state ?? .running))
             }
-            if last != nil || state != .running { stateChangedAt = log.now }
+            if lastSighting != nil || state != .running { stateChangedAt = log.now }
         }
-        log.cluster.nodes[place] = node
+        log.cluster.nodes[index] = node
         guard state != .unknown else { return }
-        let isNews = verdict.seenAt > last?.at ?? -.infinity || state != old.state
-        lastSeen[old.name] = (
-            state, isNews ? verdict.seenAt : last?.at ?? 0, isNews ? log.now : last?.notedAt ?? log.now
-        )
+        let hasNewEvidence = verdict.seenAt > (lastSighting?.at ?? -.infinity) || state != old.state
+        if hasNewEvidence {
+            lastSeen[old.name] = (state: state, at: verdict.seenAt, notedAt: log.now)
+        } else {
+            lastSeen[old.name] = (state: state, at: lastSighting?.at ?? 0, notedAt: lastSighting?.notedAt ?? log.now)
+        }
         guard state != .running else { return }
         catchingUp.insert(old.name)
     }
@@ -330,12 +342,12 @@ package struct ClusterObserver: Sendable {
 
     private mutating func judgeLinks(at now: Double) {
         typealias Pair = NodeEvidence.Pair
-        let serving = cluster.nodes.filter(\.isServing).map(\.name)
-        let cut = evidence.cutLinks(in: cluster, at: now)
-        let known = cutLinks
-        for (pair, times) in cut.sorted(by: { $0.key < $1.key }) {
-            cutLinks[pair] = (max(times.seenAt, known[pair]?.seenAt ?? 0), now)
-            guard known[pair] == nil else { continue }
+        let servingNodes = cluster.nodes.filter(\.isServing).map(\.name)
+        let currentCuts = evidence.cutLinks(in: cluster, at: now)
+        let previousCuts = cutLinks
+        for (pair, times) in currentCuts.sorted(by: { $0.key < $1.key }) {
+            cutLinks[pair] = (max(times.seenAt, previousCuts[pair]?.seenAt ?? 0), now)
+            guard previousCuts[pair] == nil else { continue }
             let since = max(times.since, log.events.last { $0.link == [pair.one, pair.other] }?.at ?? 0)
             let notBefore = evidence.links[pair]?.workedAt.flatMap { $0 < 0 ? nil : min($0, since) }
             log.append(
@@ -344,8 +356,8 @@ package struct ClusterObserver: Sendable {
                     fault: .link(pair.one, pair.other, .cut)))
         }
         // A link stays cut until it is seen to work, one of its nodes stops serving, or the evidence expires.
-        for (pair, times) in known.sorted(by: { $0.key < $1.key }) where cut[pair] == nil {
-            let isServing = serving.contains(pair.one) && serving.contains(pair.other)
+        for (pair, times) in previousCuts.sorted(by: { $0.key < $1.key }) where currentCuts[pair] == nil {
+            let isServing = servingNodes.contains(pair.one) && servingNodes.contains(pair.other)
             let works = isServing && evidence.isConfirmed(pair, at: now)
             guard works || !isServing || now - times.notedAt > Self.cutLinkLifetime else { continue }
             cutLinks[pair] = nil
@@ -354,15 +366,16 @@ package struct ClusterObserver: Sendable {
                     at: now, notBefore: times.seenAt, kind: works ? .healed : .observed, node: pair.one,
                     state: works ? nil : .unknown, fault: .link(pair.one, pair.other, .heal)))
         }
-        if cutLinks.count != known.count { stateChangedAt = now }
+        if cutLinks.count != previousCuts.count { stateChangedAt = now }
         var cluster = cluster
         cluster.cutLinks = cutLinks.keys.sorted().map { FaultState.Link(between: [$0.one, $0.other], isCut: true) }
         cluster.hasAllNodes = evidence.listedAt != nil
-        cluster.unconfirmedLinks = serving.flatMap { one in
-            serving.filter { $0 > one && !evidence.isConfirmed(Pair(one, $0), at: now) }.map { [one, $0] }
+        cluster.unconfirmedLinks = servingNodes.flatMap { one in
+            servingNodes.filter { $0 > one && !evidence.isConfirmed(Pair(one, $0), at: now) }.map { [one, $0] }
         }
-        cluster.unconfirmedNodes = serving.filter {
-            evidence.provenAt[$0] ?? -.infinity < max(blindAt, evidence.pulses[$0]?.since ?? 0, now - 2 * Self.lifetime)
+        cluster.unconfirmedNodes = servingNodes.filter { name in
+            let oldestValidProof = max(blindAt, evidence.pulses[name]?.since ?? 0, now - 2 * Self.lifetime)
+            return (evidence.provenAt[name] ?? -.infinity) < oldestValidProof
         }
         if !cluster.isSplit, let node = evidence.partitions.keys.min(), let at = evidence.listedAt {
             log.append(Event(at: at, kind: .split, node: cluster.nodes.first { $0.state == .cutOff }?.name ?? node))

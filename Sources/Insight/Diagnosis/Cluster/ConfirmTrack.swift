@@ -22,20 +22,21 @@ package struct ConfirmTrack: Hashable, Sendable {
     }
 
     /// Merges newer buckets. A newer count replaces that of the same bucket, which may have been incomplete.
-    mutating func merge(start other: Double, confirms: [Int], keeping span: Double) {
+    mutating func merge(start newStart: Double, confirms: [Int], keeping span: Double) {
         guard !confirms.isEmpty else { return }
-        let place = ((other - start) / Self.width).rounded()
+        let position = ((newStart - start) / Self.width).rounded()
         // Newer buckets replace the track if they begin before it, or more than `span` after its end.
-        guard place >= 0, place * Self.width <= Double(buckets.count) * Self.width + span, !buckets.isEmpty else {
-            start = other
+        let beginsWithinSpan = position * Self.width <= Double(buckets.count) * Self.width + span
+        guard position >= 0, beginsWithinSpan, !buckets.isEmpty else {
+            start = newStart
             buckets = confirms
             noteLastConfirm()
             return
         }
-        let first = Int(place)
-        if first > buckets.count { buckets += [Int?](repeating: nil, count: first - buckets.count) }
+        let firstIndex = Int(position)
+        if firstIndex > buckets.count { buckets += [Int?](repeating: nil, count: firstIndex - buckets.count) }
         for (offset, count) in confirms.enumerated() {
-            let index = first + offset
+            let index = firstIndex + offset
             if index < buckets.count { buckets[index] = count } else { buckets.append(count) }
         }
         let excess = buckets.count - Int(span / Self.width)
@@ -71,11 +72,11 @@ package struct ConfirmTrack: Hashable, Sendable {
 
     /// Confirms between two times; nil if nothing was recorded between them.
     package func sum(from: Double, to: Double) -> Int? {
-        let first = max(0, Int(((from - start) / Self.width).rounded().clamped))
-        let last = min(buckets.count, Int(((to - start) / Self.width).rounded().clamped))
-        guard first < last else { return nil }
-        let known = buckets[first..<last].compactMap { $0 }
-        return known.isEmpty ? nil : known.reduce(0) { $0.addingReportingOverflow($1).partialValue }
+        let startIndex = max(0, Int(((from - start) / Self.width).rounded().clamped))
+        let endIndex = min(buckets.count, Int(((to - start) / Self.width).rounded().clamped))
+        guard startIndex < endIndex else { return nil }
+        let recordedCounts = buckets[startIndex..<endIndex].compactMap { $0 }
+        return recordedCounts.isEmpty ? nil : recordedCounts.reduce(0) { $0.addingReportingOverflow($1).partialValue }
     }
 
     func firstConfirm(after time: Double) -> Double? {

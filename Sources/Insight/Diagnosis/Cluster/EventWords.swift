@@ -14,12 +14,12 @@ extension ClusterTimeline.Event {
     package var words: String {
         let term = term.map { ", term \($0)" } ?? ""
         if case .link(_, let other, let fault)? = fault {
-            let isFound = kind == .observed
+            let isObservation = kind == .observed
             let condition =
                 switch fault {
                 case .slow: "is slow"
-                case .cut: isFound ? "was already cut" : "is cut"
-                default: isFound ? "is no longer known to be cut" : "works again"
+                case .cut: isObservation ? "was already cut" : "is cut"
+                default: isObservation ? "is no longer known to be cut" : "works again"
                 }
             return "the link to \(other) \(condition)"
         }
@@ -52,16 +52,16 @@ extension ClusterTimeline.Event {
         case .removed: base = "was removed from the cluster"
         case .restarted:
             // Adding 999 ms rounds up to whole seconds.
-            let most = Figures.wholeAge(.milliseconds(min(at - earliest + 999, Self.maxUncertainty)))
-            return "has restarted, as its uptime shows; it was down for up to \(most)"
+            let maxDowntime = Figures.wholeAge(.milliseconds(min(at - earliest + 999, Self.maxUncertainty)))
+            return "has restarted, as its uptime shows; it was down for up to \(maxDowntime)"
         case .split: base = "split brain: the network is back, but the two sides still run separately"
         case .observed: base = observation
         }
         // An event is dated when it was seen, so mention the uncertainty if the responses were far apart.
-        let doubt =
+        let uncertainty =
             kind == .observed || at - earliest < Self.minStatedUncertainty
             ? "" : " (or up to \(Figures.wholeAge(.milliseconds(min(at - earliest, Self.maxUncertainty)))) earlier)"
-        return [base + doubt, text].filter { !$0.isEmpty }.joined(separator: "; ")
+        return [base + uncertainty, text].filter { !$0.isEmpty }.joined(separator: "; ")
     }
 
     private var observation: String {
@@ -74,7 +74,7 @@ extension ClusterTimeline.Event {
 }
 
 extension Incident {
-    /// The verb that follows the subject's name: "crashed", "lost its leader". `state`: the state of the node now.
+    /// The verb that follows the subject's name: "crashed", "lost its leader". `state` is the node's current state.
     package func verb(_ state: NodeState?) -> String {
         switch (cause.kind, cause.fault) {
         case (_, .node(_, .powerLoss)?): return "lost power"
@@ -85,7 +85,8 @@ extension Incident {
         case (.nodeDown, _): break
         default: return "lost its leader"
         }
-        return switch cause.fault == nil ? cause.state ?? state : cause.state(after: .running) {
+        let stateAfterFailure = cause.fault == nil ? (cause.state ?? state) : cause.state(after: .running)
+        return switch stateAfterFailure {
         case .crashed: "crashed"
         case .paused: "paused"
         case .stopped: "was stopped"

@@ -41,21 +41,25 @@ extension ClusterLog {
     /// nothing was repaired yet.
     package func repair(after incident: Incident) -> ClosedRange<Double>? {
         let repairs = events.filter { $0.at > incident.at && [.nodeUp, .nodeServing, .healed].contains($0.kind) }
-        guard let last = repairs.last?.at, let first = repairs.first(where: { last - $0.at <= Incident.repairLength })
+        guard let repairEnd = repairs.last?.at,
+            let firstEvent = repairs.first(where: { repairEnd - $0.at <= Incident.repairLength })
         else { return nil }
-        return first.at...last
+        return firstEvent.at...repairEnd
     }
 
     /// The queue whose leader and followers are shown unless the user chooses one. Prefers a replicated queue whose
     /// leader changed in the newest incident, and then the queue that has been watched longest, because more of its
     /// history is known.
     package var defaultFocus: Queue? {
-        let replicated = queues.filter(\.isReplicated)
-        let since = incidents.last?.earliest ?? .infinity
-        let changes = events.filter { $0.at >= since && [.leaderLost, .leaderElected, .promoted].contains($0.kind) }
-        let changed = replicated.filter { queue in changes.contains { $0.isAbout(queue.id) } }
-        return (changed.isEmpty ? replicated : changed).min { knownSince($0) ?? 0 < knownSince($1) ?? 0 }
-            ?? queues.first
+        let replicatedQueues = queues.filter(\.isReplicated)
+        let incidentStart = incidents.last?.earliest ?? .infinity
+        let leaderChanges = events.filter {
+            $0.at >= incidentStart && [.leaderLost, .leaderElected, .promoted].contains($0.kind)
+        }
+        let queuesWithNewLeader = replicatedQueues.filter { queue in leaderChanges.contains { $0.isAbout(queue.id) } }
+        let candidates = queuesWithNewLeader.isEmpty ? replicatedQueues : queuesWithNewLeader
+        let longestWatched = candidates.min { (knownSince($0) ?? 0) < (knownSince($1) ?? 0) }
+        return longestWatched ?? queues.first
     }
 
     /// The restarts of an incident that only the uptimes of its nodes have shown; empty for any other incident.
@@ -80,7 +84,7 @@ extension ClusterLog {
     /// The incidents of the cluster, oldest first.
     package var incidents: [Incident] {
         var incidents: [Incident] = []
-        var lastCause = -Double.infinity
+        var lastCauseAt = -Double.infinity
         let restarts = events.filter { $0.kind == .restarted }
         for event in events {
             // While restarted nodes come back one by one, they briefly cannot reach each other. Such events belong to
@@ -90,16 +94,17 @@ extension ClusterLog {
             }
             switch event.kind {
             case .restarted:
-                let isSame = incidents.last.map { $0.cause.kind == .restarted && event.earliest <= $0.at } == true
-                if !isSame { incidents.append(Incident(cause: event)) }
+                let continuesLastIncident =
+                    incidents.last.map { $0.cause.kind == .restarted && event.earliest <= $0.at } == true
+                if !continuesLastIncident { incidents.append(Incident(cause: event)) }
             case _ where isPartOfRestart: break
             case .nodeDown where incidents.last?.isOfLeader(event.node, before: event.at) == true:
                 // Polls may show the new leader before they show that the old leader's node is down: this is the same
                 // incident.
-                lastCause = event.at
+                lastCauseAt = event.at
             case .nodeDown, .cut:
-                if event.at - lastCause > Incident.sameCauseSpan { incidents.append(Incident(cause: event)) }
-                lastCause = event.at
+                if event.at - lastCauseAt > Incident.sameCauseSpan { incidents.append(Incident(cause: event)) }
+                lastCauseAt = event.at
             case .minority, .leaderLost:
                 guard event.at - (incidents.last?.at ?? -.infinity) > Incident.consequenceSpan else { continue }
                 incidents.append(Incident(cause: event))

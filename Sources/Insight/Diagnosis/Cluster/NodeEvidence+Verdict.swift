@@ -95,45 +95,52 @@ extension NodeEvidence {
                 report.observer.isEmpty && report.isOfMajority && report.finds(name)
                     && cluster.nodes.contains { $0.isServing && report.misses($0.name) && $0.since ?? 0 < report.from }
             }
-        let sure = [false, true].flatMap { isList -> [Report] in
-            let misses = reports(sinceFinding: name, isList: isList).filter { $0.isOfMajority && $0.misses(name) }
-            guard let first = misses.first, let last = misses.last else { return [] }
-            if node.isAway { return misses }
-            // Ignore misses in member reports if a node list has found the node since, because a single queue member
-            // may just be slow.
-            if reports.contains(where: { $0.isList && !isList && $0.finds(name) && $0.from >= first.from }) {
-                return []
-            }
-            // If another peer has just found the node, wait for that peer's next report before blaming the node.
-            let wait = isInCutLink ? Self.peerWait.acrossCutLink : Self.peerWait.usual
-            let isAwaited = reports.contains { found in
-                let isFromPeer = !found.observer.isEmpty && found.observer != name
-                guard found.isList == isList, found.isOfMajority, isFromPeer, found.finds(name) else { return false }
-                guard last.from - found.from < wait, pulses[found.observer]?.fails != true else { return false }
-                let peerMayHaveMissedIt = misses.contains { $0.observer == found.observer || $0.observer.isEmpty }
-                return !peerMayHaveMissedIt
-            }
-            guard !isAwaited || pulses[name]?.fails == true else { return [] }
-            let hasKnownObserver = misses.contains { !$0.observer.isEmpty }
-            let needed =
-                if hasKnownObserver {
-                    last.reaches[name] == .gone ? Self.minMisses.ifGone : Self.minMisses.ifSilent
-                } else {
-                    isInCutLink ? Self.minMisses.viaBalancerAcrossCutLink : Self.minMisses.viaBalancer
-                }
-            if misses.count >= needed { return misses }
-            let hasTimedOut = misses.contains(where: \.hasWaited) && !isInCutLink
-            return hasTimedOut ? misses : []
+        let memberMisses = sureMisses(of: node, inLists: false, isInCutLink: isInCutLink)
+        let listMisses = sureMisses(of: node, inLists: true, isInCutLink: isInCutLink)
+        return (memberMisses + listMisses).sorted { $0.from < $1.from }
+    }
+
+    /// The sure misses in one kind of report: node lists, or reports of queue members.
+    private func sureMisses(of node: ClusterNode, inLists isList: Bool, isInCutLink: Bool) -> [Report] {
+        let name = node.name
+        let misses = reports(sinceFinding: name, isList: isList).filter { $0.isOfMajority && $0.misses(name) }
+        guard let firstMiss = misses.first, let lastMiss = misses.last else { return [] }
+        if node.isAway { return misses }
+        // Ignore misses in member reports if a node list has found the node since, because a single queue member may
+        // just be slow.
+        if !isList, reports.contains(where: { $0.isList && $0.finds(name) && $0.from >= firstMiss.from }) {
+            return []
         }
-        return sure.sorted { $0.from < $1.from }
+        // If another peer has just found the node, wait for that peer's next report before blaming the node.
+        let wait = isInCutLink ? Self.peerWait.acrossCutLink : Self.peerWait.usual
+        let awaitsPeer = reports.contains { report in
+            let isFromPeer = !report.observer.isEmpty && report.observer != name
+            guard report.isList == isList, report.isOfMajority, isFromPeer, report.finds(name) else { return false }
+            guard lastMiss.from - report.from < wait, pulses[report.observer]?.fails != true else { return false }
+            let peerMayHaveMissedIt = misses.contains { $0.observer == report.observer || $0.observer.isEmpty }
+            return !peerMayHaveMissedIt
+        }
+        let failsHeartbeats = pulses[name]?.fails == true
+        if awaitsPeer, !failsHeartbeats { return [] }
+
+        let hasKnownObserver = misses.contains { !$0.observer.isEmpty }
+        let requiredMisses =
+            if hasKnownObserver {
+                lastMiss.reaches[name] == .gone ? Self.minMisses.ifGone : Self.minMisses.ifSilent
+            } else {
+                isInCutLink ? Self.minMisses.viaBalancerAcrossCutLink : Self.minMisses.viaBalancer
+            }
+        if misses.count >= requiredMisses { return misses }
+        let hasTimedOut = misses.contains(where: \.hasWaited) && !isInCutLink
+        return hasTimedOut ? misses : []
     }
 
     /// The reports in which a node has had no majority since it last had one, oldest first.
     private func minorityReports(of name: String) -> [Report] {
         guard reports.contains(where: { $0.standing == .minority }) else { return [] }
-        let decided = reports.filter { $0.standing != .undecided && $0.reaches[name]?.isMiss == false }
+        let decidedReports = reports.filter { $0.standing != .undecided && $0.reaches[name]?.isMiss == false }
         return [false, true].flatMap { isList in
-            decided.reversed().filter { $0.isList == isList }.prefix { $0.standing == .minority }
+            decidedReports.reversed().filter { $0.isList == isList }.prefix { $0.standing == .minority }
         }.sorted { $0.from < $1.from }
     }
 
@@ -147,8 +154,8 @@ extension NodeEvidence {
 
     /// The one node that made all of these reports; nil if several did, and empty if the observer is unknown.
     private func soleObserver(of reports: [Report]) -> String? {
-        let named = Set(reports.map(\.observer)).subtracting([""])
-        return named.count > 1 ? nil : named.first ?? ""
+        let knownObservers = Set(reports.map(\.observer)).subtracting([""])
+        return knownObservers.count > 1 ? nil : knownObservers.first ?? ""
     }
 
     // MARK: States, in order of precedence
@@ -168,21 +175,23 @@ extension NodeEvidence {
         let since = pulse.since + (pulse.answer == .silent ? Self.margin : 0)
         // A peer without a majority can still confirm the failure that the console sees, provided that it could reach
         // this node until the failure began.
-        let lost = reports.reversed().filter { $0.reaches[old.name] != nil && $0.to >= pulse.since }
-            .prefix { !$0.finds(old.name) }
-            .last {
-                $0.reaches[old.name] == .gone
-                    && links[Pair($0.observer, old.name)]?.workedAt ?? 0 > pulse.since - Self.linkLifetime
-            }
-        let miss = misses.first { $0.to >= pulse.since } ?? (pulse.isConfirmed ? lost : nil)
+        let newestFirst = reports.reversed().filter { $0.reaches[old.name] != nil && $0.to >= pulse.since }
+        let reportsSinceLastFound = newestFirst.prefix { !$0.finds(old.name) }
+        let firstLoss = reportsSinceLastFound.last {
+            $0.reaches[old.name] == .gone
+                && links[Pair($0.observer, old.name)]?.workedAt ?? 0 > pulse.since - Self.linkLifetime
+        }
+        let miss = misses.first { $0.to >= pulse.since } ?? (pulse.isConfirmed ? firstLoss : nil)
         let isMissed = miss != nil
         if !isMissed {
             guard pulse.isConfirmed else { return nil }
             if reports.contains(where: { $0.from >= since && $0.finds(old.name) }) { return nil }
         }
+        // Date the failure from the first failed heartbeat if the heartbeats alone prove it, or else from the miss.
+        let isProvenByHeartbeats = pulse.isConfirmed && (foundAt[old.name] ?? 0) < since
+        let missedAt = isProvenByHeartbeats ? 0 : (miss?.from ?? 0)
         var verdict = Verdict(
-            state: .silent,
-            since: max(pulse.since, pulse.isConfirmed && foundAt[old.name] ?? 0 < since ? 0 : miss?.from ?? 0),
+            state: .silent, since: max(pulse.since, missedAt),
             seenAt: pulse.askedAt, notBefore: [pulse.answeredAt, foundAt[old.name]].compactMap { $0 }.max(),
             evidence: isMissed ? "is unreachable from this console and from its peers" : "does not answer this console")
         let hasEnded = [.down, .stopped].contains(old.state) && old.seenFrom == nil
@@ -206,45 +215,52 @@ extension NodeEvidence {
     /// decides it.
     private func ended(_ old: ClusterNode, _ misses: [Report]) -> NodeState? {
         if old.state == .stopped || old.state == .draining || drained[old.name] != nil { return .stopped }
-        guard old.state == .running, let members = lastMembers(old.name), let first = misses.first,
-            let last = misses.last
+        guard old.state == .running, let memberReport = lastMembers(old.name), let firstMiss = misses.first,
+            let lastMiss = misses.last
         else { return .down }
         // RabbitMQ has stopped before its Erlang VM, as in `rabbitmqctl stop_app` or a shutdown.
-        if let times = stopped[old.name], first.from - times.upperBound < Self.cleanStop.beforeMiss,
+        if let times = stopped[old.name], firstMiss.from - times.upperBound < Self.cleanStop.beforeMiss,
             times.lowerBound - (provenAt[old.name] ?? 0) < Self.cleanStop.afterRunning
         {
             return .stopped
         }
-        return members.from < first.from && last.from - members.from < Self.memberReportWait ? nil : .down
+        let awaitsMemberReport =
+            memberReport.from < firstMiss.from && lastMiss.from - memberReport.from < Self.memberReportWait
+        return awaitsMemberReport ? nil : .down
     }
 
     /// The verdict for a node on the smaller side of a split brain.
     private func split(_ old: ClusterNode) -> Verdict? {
-        guard let apart = partitions[old.name], apart.count * 2 >= names.count, let listedAt else { return nil }
+        guard let separatedPeers = partitions[old.name], separatedPeers.count * 2 >= names.count, let listedAt else {
+            return nil
+        }
         return Verdict(
             state: .cutOff, since: listedAt, seenAt: listedAt,
-            evidence: "has not rejoined \(apart.listed) since a partition")
+            evidence: "has not rejoined \(separatedPeers.listed) since a partition")
     }
 
     /// The verdict for a node that a majority cannot reach.
     private func missed(_ old: ClusterNode, _ misses: [Report], seenAt: Double) -> Verdict? {
         let name = old.name
-        guard let first = misses.first, let last = misses.last else { return nil }
+        guard let firstMiss = misses.first, let lastMiss = misses.last else { return nil }
         // A response that was stalled by another node may describe any moment until it arrived, so date it by its end.
-        let isLate = first.hasWaited && wasAnotherMissed(than: name, before: first)
+        let isLate = firstMiss.hasWaited && wasAnotherMissed(than: name, before: firstMiss)
         var verdict = Verdict(
-            state: .cutOff, since: isLate ? first.to : first.from, seenAt: last.from, notBefore: foundAt[name],
+            state: .cutOff, since: isLate ? firstMiss.to : firstMiss.from, seenAt: lastMiss.from,
+            notBefore: foundAt[name],
             evidence: "answers this console, but not its peers")
         // Whether the node's own minority report shows that it is cut off rather than frozen. That report takes longer
         // than those of its peers, and proves nothing if it was made before or after a freeze.
-        func provesCutOff(_ own: Report) -> Bool {
-            if old.state != .silent || own.from > seenAt { return true }
-            return minorityReports(of: name).contains { $0.from > old.since ?? 0 && $0.to < last.from }
+        func provesCutOff(_ ownReport: Report) -> Bool {
+            if old.state != .silent || ownReport.from > seenAt { return true }
+            return minorityReports(of: name).contains { $0.from > old.since ?? 0 && $0.to < lastMiss.from }
         }
-        if let own = minorityReports(of: name).last, own.to > first.from, pulses[name]?.fails != true, provesCutOff(own)
+        if let ownReport = minorityReports(of: name).last, ownReport.to > firstMiss.from, pulses[name]?.fails != true,
+            provesCutOff(ownReport)
         {
-            if !hasAnswered(name, during: misses) { verdict.seenAt = min(last.from, own.from) }
-            return [.down, .stopped].contains(old.state) && own.from - seenAt < Self.minCutOffDelay ? nil : verdict
+            if !hasAnswered(name, during: misses) { verdict.seenAt = min(lastMiss.from, ownReport.from) }
+            let mayBeStarting = [.down, .stopped].contains(old.state) && ownReport.from - seenAt < Self.minCutOffDelay
+            return mayBeStarting ? nil : verdict
         }
         verdict.seenFrom = soleObserver(of: misses) ?? (pulses[name] == nil ? "" : nil)
         let observer = verdict.seenFrom.map { $0.isEmpty ? "the nodes that were asked" : $0 } ?? "the other nodes"
@@ -253,15 +269,14 @@ extension NodeEvidence {
                 return Verdict(state: .starting, since: pulse.since, seenAt: pulse.askedAt, evidence: Self.outOfService)
             }
             // A node that has just returned answers before it has joined the others.
-            let isJoining = old.isAway && old.state != .cutOff && last.from - pulse.since < Self.reconnectTime
+            let isJoining = old.isAway && old.state != .cutOff && lastMiss.from - pulse.since < Self.reconnectTime
             verdict.evidence = "answers this console, but not \(observer)"
             return hasAnswered(name, during: misses) && !isJoining ? verdict : nil
         }
         // A stalled list does not say which of the missing nodes it waited for.
-        let mayHaveStalledList = last.hasWaited && ![.down, .stopped].contains(old.state)
-        let isSilent = last.reaches[name] == .silent || mayHaveStalledList
-        guard let state = isSilent || old.state == .silent ? .silent : ended(old, misses)
-        else { return nil }
+        let mayHaveStalledList = lastMiss.hasWaited && ![.down, .stopped].contains(old.state)
+        let isSilent = lastMiss.reaches[name] == .silent || mayHaveStalledList || old.state == .silent
+        guard let state = isSilent ? .silent : ended(old, misses) else { return nil }
         verdict.state = state
         verdict.evidence =
             state == .stopped
@@ -281,9 +296,9 @@ extension NodeEvidence {
     private func outnumbered(_ old: ClusterNode, in cluster: Cluster) -> Verdict? {
         let sightings = minorityReports(of: old.name)
         // Behind a load balancer, a report may have come from any node that it finds.
-        let own = sightings.filter { $0.observer.isEmpty ? showsOneSide($0) : $0.observer == old.name }
-        if own.isEmpty, !sightings.isEmpty { return besideMinority(old, foundIn: sightings) }
-        guard let first = own.first, let last = own.last else {
+        let ownReports = sightings.filter { $0.observer.isEmpty ? showsOneSide($0) : $0.observer == old.name }
+        if ownReports.isEmpty, !sightings.isEmpty { return besideMinority(old, foundIn: sightings) }
+        guard let first = ownReports.first, let last = ownReports.last else {
             guard [.down, .stopped, .silent].contains(old.state), pulses[old.name] == nil,
                 let last = reports.last(where: { $0.misses(old.name) }),
                 !reports.contains(where: { $0.finds(old.name) && $0.from > old.since ?? 0 })
@@ -291,16 +306,16 @@ extension NodeEvidence {
             return Verdict(
                 state: old.state, since: last.from, seenAt: last.from, evidence: old.evidence, seenFrom: last.observer)
         }
-        guard own.count > 1 || last.hasWaited, pulses[old.name]?.fails != true else { return nil }
-        let missed = cluster.nodes.filter { last.misses($0.name) }
+        guard ownReports.count > 1 || last.hasWaited, pulses[old.name]?.fails != true else { return nil }
+        let missedPeers = cluster.nodes.filter { last.misses($0.name) }
         var verdict = Verdict(state: .cutOff, since: first.from, seenAt: last.from, notBefore: foundAt[old.name])
-        let alive = missed.filter { peer in
+        let livePeers = missedPeers.filter { peer in
             let wasUp = [.running, .draining, .cutOff].contains(peer.state) && peer.since ?? 0 < last.from
-            if wasUp, hasAnswered(peer.name, during: own) { return true }
+            if wasUp, hasAnswered(peer.name, during: ownReports) { return true }
             return old.state == .cutOff && foundAt[peer.name] ?? 0 > first.from
         }
-        if !alive.isEmpty {
-            verdict.evidence = "answers this console, but cannot reach \(alive.map(\.name).listed)"
+        if !livePeers.isEmpty {
+            verdict.evidence = "answers this console, but cannot reach \(livePeers.map(\.name).listed)"
             return verdict
         }
         // Keep the minority state, because in a split brain the node lists its peers as not running although their
@@ -310,21 +325,21 @@ extension NodeEvidence {
             verdict.evidence = old.evidence
             return verdict
         }
-        guard missed.contains(where: { pulses[$0.name] == nil && foundAt[$0.name] ?? 0 <= last.from }) else {
-            return nil
-        }
+        let hasUncheckedPeer = missedPeers.contains { pulses[$0.name] == nil && (foundAt[$0.name] ?? 0) <= last.from }
+        guard hasUncheckedPeer else { return nil }
         verdict.state = .minority
-        verdict.evidence = "cannot reach \(missed.map(\.name).listed), which may or may not be running"
+        verdict.evidence = "cannot reach \(missedPeers.map(\.name).listed), which may or may not be running"
         return verdict
     }
 
     /// Whether all the nodes that a report finds are on one side. They are not if another report divides them
     /// differently, as across a cut link.
     private func showsOneSide(_ report: Report) -> Bool {
-        let found = report.reaches.keys.filter(report.finds)
-        let missed = report.reaches.keys.filter(report.misses)
+        let foundNodes = report.reaches.keys.filter(report.finds)
+        let missedNodes = report.reaches.keys.filter(report.misses)
         return !reports.contains {
-            found.contains(where: $0.finds) && found.contains(where: $0.misses) && missed.contains(where: $0.finds)
+            foundNodes.contains(where: $0.finds) && foundNodes.contains(where: $0.misses)
+                && missedNodes.contains(where: $0.finds)
         }
     }
 
@@ -343,9 +358,9 @@ extension NodeEvidence {
     private func serving(_ old: ClusterNode, seenAt: Double, wasWell: Bool) -> Verdict? {
         let name = old.name
         let pulse = pulses[name].flatMap { $0.fails ? nil : $0 }
-        let found = reports.last { $0.finds(name) }
-        guard let time = [pulse?.askedAt, found?.from].compactMap({ $0 }).max() else { return nil }
-        let since = max(pulse?.since ?? 0, found?.to ?? 0)
+        let lastSighting = reports.last { $0.finds(name) }
+        guard let time = [pulse?.askedAt, lastSighting?.from].compactMap({ $0 }).max() else { return nil }
+        let since = max(pulse?.since ?? 0, lastSighting?.to ?? 0)
         if let since = drained[name], let listedAt {
             return Verdict(
                 state: .draining, since: since, seenAt: listedAt, notBefore: provenAt[name],
@@ -364,20 +379,20 @@ extension NodeEvidence {
                     evidence: "is connected, but its quorum queue members are not running") : nil
         }
         if !wasWell {
-            guard let found, found.to > seenAt,
-                found.isOfMajority || ![.cutOff, .minority, .unknown].contains(old.state)
-            else { return nil }
+            guard let lastSighting, lastSighting.to > seenAt else { return nil }
+            let requiresMajority = [.cutOff, .minority, .unknown].contains(old.state)
+            if requiresMajority, !lastSighting.isOfMajority { return nil }
             // Peers list a node that was wiped as running, so one that returns must show that it has its data.
             if let provenAt = provenAt[name], provenAt < seenAt {
                 let hasWaitedForProof = reports.contains {
-                    $0.finds(name) && $0.from > seenAt && found.from - $0.from > Self.dataProofWait
+                    $0.finds(name) && $0.from > seenAt && lastSighting.from - $0.from > Self.dataProofWait
                 }
                 guard hasWaitedForProof else { return nil }
             }
             // The node stays in a minority until more than half of the nodes are up. Peers whose members are still
             // starting do not count.
-            let upCount = found.reaches.values.count { $0 == .up }
-            if old.state == .minority, upCount * 2 <= found.reaches.count { return nil }
+            let upCount = lastSighting.reaches.values.count { $0 == .up }
+            if old.state == .minority, upCount * 2 <= lastSighting.reaches.count { return nil }
         }
         return Verdict(
             state: .running, since: since, seenAt: time,
@@ -401,26 +416,28 @@ extension NodeEvidence {
 
     /// The links that are cut between nodes that run, each with the first and the last time at which that is shown.
     func cutLinks(in cluster: Cluster, at now: Double) -> [Pair: (since: Double, seenAt: Double)] {
-        let running = cluster.nodes.filter(\.isServing)
-        var cut: [Pair: (since: Double, seenAt: Double)] = [:]
+        let servingNodes = cluster.nodes.filter(\.isServing)
+        var cuts: [Pair: (since: Double, seenAt: Double)] = [:]
         let misses = reports.filter { $0.isOfMajority && $0.hasMiss }
-        for (node, other) in running.flatMap({ node in running.map { (node, $0) } }) where node.name != other.name {
+        for (node, other) in servingNodes.flatMap({ node in servingNodes.map { (node, $0) } })
+        where node.name != other.name {
             let pair = Pair(node.name, other.name)
             if let idle = links[pair]?.idle, idle.upperBound - idle.lowerBound > Self.minIdleTime,
                 now - idle.upperBound < Self.maxIdleAge,
                 idle.upperBound - max(node.since ?? 0, other.since ?? 0) > Self.trafficSettleTime
             {
-                cut[pair] = cut[pair] ?? (idle.lowerBound - Self.idleLead, idle.upperBound - Self.trafficAge)
+                cuts[pair] = cuts[pair] ?? (idle.lowerBound - Self.idleLead, idle.upperBound - Self.trafficAge)
             }
-            let isKnown = cluster.cutLinks.contains { $0.between == [pair.one, pair.other] }
+            let isAlreadyCut = cluster.cutLinks.contains { $0.between == [pair.one, pair.other] }
             for isList in [false, true] where !misses.isEmpty {
                 /// The first and the last time at which an observer has missed a node that others have found meanwhile.
                 func dispute(_ node: ClusterNode, by observer: String) -> (since: Double, seenAt: Double)? {
                     let after = max(node.since ?? 0, observer.isEmpty ? 0 : links[pair]?.workedAt ?? 0)
-                    let own = misses.filter {
+                    let ownMisses = misses.filter {
                         $0.isList == isList && $0.observer == observer && $0.misses(node.name) && $0.from > after
                     }
-                    guard let first = own.first, let last = own.last, now - last.to < Self.maxTroubleAge else {
+                    guard let first = ownMisses.first, let last = ownMisses.last, now - last.to < Self.maxTroubleAge
+                    else {
                         return nil
                     }
                     let isFound = reports.contains {
@@ -428,21 +445,22 @@ extension NodeEvidence {
                             && $0.from > first.from + Self.margin
                             && $0.to < max(last.from, last.to - Self.margin)
                     }
-                    return isFound || isKnown ? (first.from, last.from) : nil
+                    return isFound || isAlreadyCut ? (first.from, last.from) : nil
                 }
                 var times = dispute(other, by: node.name)
                 // Behind a load balancer the observer is unknown, so a cut link shows as alternating reports that miss
                 // one end and then the other.
-                if times == nil, let there = dispute(other, by: ""), let back = dispute(node, by: ""),
-                    max(there.since, back.since) < min(there.seenAt, back.seenAt) || isKnown
+                if times == nil, let otherMissed = dispute(other, by: ""), let nodeMissed = dispute(node, by: ""),
+                    max(otherMissed.since, nodeMissed.since) < min(otherMissed.seenAt, nodeMissed.seenAt)
+                        || isAlreadyCut
                 {
-                    times = (max(there.since, back.since), min(there.seenAt, back.seenAt))
+                    times = (max(otherMissed.since, nodeMissed.since), min(otherMissed.seenAt, nodeMissed.seenAt))
                 }
-                guard let times, times.seenAt > cut[pair]?.seenAt ?? -.infinity else { continue }
-                cut[pair] = times
+                guard let times, times.seenAt > cuts[pair]?.seenAt ?? -.infinity else { continue }
+                cuts[pair] = times
             }
         }
-        return cut
+        return cuts
     }
 
     /// Whether the answers show a working link now.
@@ -462,10 +480,12 @@ extension NodeEvidence {
                 return false
             }
             // Behind a load balancer, a fast answer may come from a node that reaches all.
-            let later = reports.count {
+            let promptListCount = reports.count {
                 $0.observer == report.observer && $0.isList && !$0.hasWaited && $0.from > report.from
             }
-            return later < (report.observer.isEmpty && !cluster.cutLinks.isEmpty ? Self.minPromptListsViaBalancer : 1)
+            let mayAlternate = report.observer.isEmpty && !cluster.cutLinks.isEmpty
+            let requiredLists = mayAlternate ? Self.minPromptListsViaBalancer : 1
+            return promptListCount < requiredLists
         }
         let isExplained = !cluster.cutLinks.isEmpty || cluster.nodes.contains { $0.state != .running }
         if isWaiting, isExplained || reports.contains(where: \.hasWaited) { return true }

@@ -234,9 +234,8 @@ struct NodeEvidence: Sendable {
             self.drained = Dictionary(drained.map { ($0, self.drained[$0] ?? signal.to) }) { $1 }
         }
         alone = alone.filter { name, times in
-            names.contains(name)
-                && reports.count { $0.isList && $0.observer.isEmpty && $0.from > times.upperBound }
-                    < Self.listsUntilStrayIsGone
+            let laterListCount = reports.count { $0.isList && $0.observer.isEmpty && $0.from > times.upperBound }
+            return names.contains(name) && laterListCount < Self.listsUntilStrayIsGone
         }
         guard let statistics else { return }
         partitions = statistics.partitions
@@ -244,10 +243,11 @@ struct NodeEvidence: Sendable {
         for (name, peers) in traffic {
             for (peer, flows) in peers where name < peer {
                 let pair = Pair(name, peer)
-                guard let back = traffic[peer]?[name] else { continue }
-                if flows && back {
+                guard let flowsBack = traffic[peer]?[name] else { continue }
+                if flows && flowsBack {
                     links[pair] = (max(links[pair]?.workedAt ?? -.infinity, signal.from - Self.trafficAge), nil)
-                } else if !flows, !back, peers.values.contains(true), traffic[peer]?.values.contains(true) == true {
+                } else if !flows, !flowsBack, peers.values.contains(true), traffic[peer]?.values.contains(true) == true
+                {
                     // Raft's heartbeats keep every link busy. If a node shows no traffic on any link, its figures are
                     // just stale.
                     links[pair] = (links[pair]?.workedAt, (links[pair]?.idle?.lowerBound ?? signal.from)...signal.from)
@@ -257,42 +257,51 @@ struct NodeEvidence: Sendable {
     }
 
     private func standing(of reaches: [String: NodeSignal.Reach], isList: Bool, at time: Double) -> Report.Standing {
-        let size = isList ? reaches.count : names.union(reaches.keys).count
-        let missed = reaches.filter(\.value.isMiss).keys
-        let found = reaches.filter { !$0.value.isMiss }.keys
-        if found.count * 2 > size { return .majority }
-        if missed.count * 2 > size { return .minority }
-        guard reaches.count == size else { return .undecided }
+        let clusterSize = isList ? reaches.count : names.union(reaches.keys).count
+        let missedNodes = reaches.filter(\.value.isMiss).keys
+        let reachedNodes = reaches.filter { !$0.value.isMiss }.keys
+        if reachedNodes.count * 2 > clusterSize { return .majority }
+        if missedNodes.count * 2 > clusterSize { return .minority }
+        guard reaches.count == clusterSize else { return .undecided }
         // Exactly half of the nodes are unreachable. Trust the observer only while those nodes give no sign of life.
         func answersConsole(_ name: String) -> Bool {
             guard let pulse = pulses[name], !pulse.fails else { return false }
             return time - pulse.askedAt < Self.pulseAge
         }
-        let opposing = reports.filter { found.contains(where: $0.misses) }
-        let isOtherHalfAlive = missed.contains { name in answersConsole(name) || opposing.contains { $0.finds(name) } }
+        let opposingReports = reports.filter { reachedNodes.contains(where: $0.misses) }
+        let isOtherHalfAlive = missedNodes.contains { name in
+            answersConsole(name) || opposingReports.contains { $0.finds(name) }
+        }
         return isOtherHalfAlive ? .minority : .majority
     }
 
     @discardableResult
     private mutating func add(_ reaches: [String: NodeSignal.Reach], _ signal: NodeSignal, isList: Bool) -> Report {
-        let found = reaches.filter { !$0.value.isMiss }.keys
+        let reachedNodes = reaches.filter { !$0.value.isMiss }.keys
         // A node always reaches itself. So if an unknown observer reaches only one node, it must be that node.
-        let observer = signal.node.isEmpty && found.count == 1 && reaches.count >= names.count ? found.first : nil
+        let revealsObserver = signal.node.isEmpty && reachedNodes.count == 1 && reaches.count >= names.count
+        let observer = revealsObserver ? reachedNodes.first : nil
         let report = Report(
             observer: observer ?? signal.node, isList: isList, from: signal.from, to: signal.to, reaches: reaches,
             standing: standing(of: reaches, isList: isList, at: signal.from))
-        let earlier = reports.indices.filter { reports[$0].observer == report.observer && reports[$0].isList == isList }
+        let earlierIndices = reports.indices.filter {
+            reports[$0].observer == report.observer && reports[$0].isList == isList
+        }
         // Compare with several earlier reports if they came through a load balancer, because nodes with different views
         // may answer in turn. Compare only the nodes that both reports have, because queues may have different members.
-        let compared = earlier.suffix(report.observer.isEmpty ? Self.comparedReportsViaBalancer : 1).map { reports[$0] }
+        let comparedReports = earlierIndices.suffix(report.observer.isEmpty ? Self.comparedReportsViaBalancer : 1).map {
+            reports[$0]
+        }
         func agrees(_ other: Report) -> Bool {
-            other.hasWaited == report.hasWaited && reaches.allSatisfy { other.reaches[$0.key] ?? $0.value == $0.value }
+            other.hasWaited == report.hasWaited
+                && reaches.allSatisfy { name, reach in (other.reaches[name] ?? reach) == reach }
         }
-        if !compared.contains(where: agrees), !compared.isEmpty || !reaches.values.allSatisfy({ $0 == .up }) {
-            changedAt = signal.to
-        }
+        // An observer's first report counts as a change only if it shows a node that is not up.
+        let isChange =
+            comparedReports.isEmpty ? reaches.values.contains { $0 != .up } : !comparedReports.contains(where: agrees)
+        if isChange { changedAt = signal.to }
         let maxKept = report.observer.isEmpty ? Self.keptReports.viaBalancer : Self.keptReports.ofNode
-        if earlier.count >= maxKept { reports.remove(at: earlier[0]) }
+        if earlierIndices.count >= maxKept { reports.remove(at: earlierIndices[0]) }
         reports.insert(report, at: reports.lastIndex { $0.from <= report.from }.map { $0 + 1 } ?? 0)
         for (name, reach) in reaches {
             if !isList || name == report.observer { provenAt[name] = provenAt[name] ?? -.infinity }
@@ -304,9 +313,10 @@ struct NodeEvidence: Sendable {
             guard report.finds(name) else { continue }
             // A report that reaches exactly half of the nodes may be trusted about the other half, but it does not
             // prove that the reached nodes have a majority.
-            let isHalf = found.count * 2 == reaches.count
+            let isHalf = reachedNodes.count * 2 == reaches.count
             if report.isOfMajority, !isHalf, reach == .up { foundAt[name] = max(foundAt[name] ?? 0, report.from) }
-            if isList ? name == report.observer : reach == .up {
+            let provesData = isList ? name == report.observer : reach == .up
+            if provesData {
                 provenAt[name] = max(provenAt[name] ?? 0, report.from)
                 if report.from > alone[name]?.upperBound ?? .infinity { alone[name] = nil }
             }

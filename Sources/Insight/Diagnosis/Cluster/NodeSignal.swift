@@ -59,15 +59,18 @@ extension NodeSignal.Answer {
         let bestFirst: [NodeSignal.Reach] = [.up, .stopped, .silent, .gone]
         // Ignore a queue whose reachable members are all stopped, because it may just be in the process of being
         // deleted.
-        let usable = statuses.filter { $0.contains(where: \.isUp) || $0.allSatisfy { NodeSignal.Reach($0).isMiss } }
-        var reaches = Dictionary(usable.joined().map { ($0.node, NodeSignal.Reach($0)) }) { one, other in
+        let usableStatuses = statuses.filter {
+            $0.contains(where: \.isUp) || $0.allSatisfy { NodeSignal.Reach($0).isMiss }
+        }
+        var reaches = Dictionary(usableStatuses.joined().map { ($0.node, NodeSignal.Reach($0)) }) { one, other in
             bestFirst.first { $0 == one || $0 == other } ?? one
         }
         if !observer.isEmpty, reaches[observer] == nil { reaches[observer] = .up }
         // If every queue was ignored, use them all after all, because an empty result would mean that the request
         // failed.
         self = .members(
-            usable.isEmpty ? Dictionary(statuses.joined().map { ($0.node, NodeSignal.Reach($0)) }) { $1 } : reaches)
+            usableStatuses.isEmpty
+                ? Dictionary(statuses.joined().map { ($0.node, NodeSignal.Reach($0)) }) { $1 } : reaches)
     }
 
     package init(_ nodes: [NodeInfo]) {

@@ -53,49 +53,57 @@ extension ClusterLog.Queue {
     {
         let begin = incident.earliest
         guard let track, !track.buckets.isEmpty else { return .notMeasured }
-        if let last = track.lastConfirm, last < track.start {
+        if let lastConfirm = track.lastConfirm, lastConfirm < track.start {
             // The queue has been silent for so long that the bucket of its last confirm was dropped.
-            let isDueToIncident = last >= begin - Self.baselineSpan && last < incident.at + Self.reach
-            return isDueToIncident ? .lasting(from: last, to: now) : .idle
+            let isDueToIncident = lastConfirm >= begin - Self.baselineSpan && lastConfirm < incident.at + Self.reach
+            return isDueToIncident ? .lasting(from: lastConfirm, to: now) : .idle
         }
         guard track.start < begin else { return .notMeasured }
-        let from = max(begin - Self.baselineSpan, min(floor, begin - Incident.lead), track.start)
-        let confirms = track.buckets.indices.filter { (track.buckets[$0] ?? 0) > 0 && track.time(of: $0) >= from }
-            .map(track.time)
-        guard let first = confirms.first, first < begin else { return .idle }
+        let baselineStart = max(begin - Self.baselineSpan, min(floor, begin - Incident.lead), track.start)
+        let confirms = track.buckets.indices.filter {
+            (track.buckets[$0] ?? 0) > 0 && track.time(of: $0) >= baselineStart
+        }
+        .map(track.time)
+        guard let firstConfirm = confirms.first, firstConfirm < begin else { return .idle }
         var pausesBefore: [Double] = []
-        var worst: (from: Double, to: Double)?
+        var longestPause: (from: Double, to: Double)?
         // The longest pause that overlaps a gap in the recording.
-        var unknown = 0.0
+        var longestUnrecordedPause = 0.0
         for (earlier, later) in zip(confirms, confirms.dropFirst()) {
             let pause = later - earlier
             if later < begin {
                 pausesBefore.append(pause)
-            } else if earlier < incident.at + Self.reach, pause > (worst.map { $0.to - $0.from } ?? 0) {
+            } else if earlier < incident.at + Self.reach, pause > (longestPause.map { $0.to - $0.from } ?? 0) {
                 if track.hasHole(from: earlier, to: later) {
-                    unknown = max(unknown, pause)
+                    longestUnrecordedPause = max(longestUnrecordedPause, pause)
                 } else {
-                    worst = (earlier, later)
+                    longestPause = (earlier, later)
                 }
             }
         }
         let usualPause = pausesBefore.suffix(isDemo ? Self.demoPauses : .max).max() ?? 0
         // Add the width of one bucket, because the times of confirms are only that precise.
         let threshold = usualPause * Self.pauseMargin + ConfirmTrack.width
-        if let last = confirms.last, last < incident.at + Self.reach {
-            if let recoveredAt, recoveredAt - last > threshold { return .ended(from: last, to: recoveredAt) }
-            if recoveredAt == nil, now - last > threshold + ConfirmTrack.width { return .lasting(from: last, to: now) }
+        if let lastConfirm = confirms.last, lastConfirm < incident.at + Self.reach {
+            if let recoveredAt, recoveredAt - lastConfirm > threshold {
+                return .ended(from: lastConfirm, to: recoveredAt)
+            }
+            if recoveredAt == nil, now - lastConfirm > threshold + ConfirmTrack.width {
+                return .lasting(from: lastConfirm, to: now)
+            }
         }
-        guard let worst, worst.to - worst.from > threshold else { return unknown > threshold ? .notMeasured : .none }
-        return .ended(from: worst.from, to: worst.to)
+        guard let longestPause, longestPause.to - longestPause.from > threshold else {
+            return longestUnrecordedPause > threshold ? .notMeasured : .none
+        }
+        return .ended(from: longestPause.from, to: longestPause.to)
     }
 }
 
 extension ConfirmTrack {
     /// Whether the recording has a gap between two times.
     fileprivate func hasHole(from: Double, to: Double) -> Bool {
-        let first = max(0, Int(((from - start) / Self.width).rounded().clamped))
-        let last = min(buckets.count, Int(((to - start) / Self.width).rounded().clamped))
-        return first < last && buckets[first..<last].contains(nil)
+        let startIndex = max(0, Int(((from - start) / Self.width).rounded().clamped))
+        let endIndex = min(buckets.count, Int(((to - start) / Self.width).rounded().clamped))
+        return startIndex < endIndex && buckets[startIndex..<endIndex].contains(nil)
     }
 }

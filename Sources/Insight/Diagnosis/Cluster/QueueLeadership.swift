@@ -37,9 +37,9 @@ package struct QueueLeadership: Hashable, Sendable, Codable {
     mutating func apply(_ replicas: [ReplicaStatus]) {
         self.replicas = replicas
         if !replicas.isEmpty {
-            let leading = replicas.filter { $0.state == "leader" }.max { ($0.term ?? 0) < ($1.term ?? 0) }
-            leader = leading?.node
-            term = leading?.term
+            let leaderReplica = replicas.filter { $0.state == "leader" }.max { ($0.term ?? 0) < ($1.term ?? 0) }
+            leader = leaderReplica?.node
+            term = leaderReplica?.term
             // Prefer the members' reports. The queue's own lists are older, and count the stopped member of a drained
             // node as online.
             members = replicas.map(\.node)
@@ -64,18 +64,22 @@ package struct QueueLeadership: Hashable, Sendable, Codable {
 
     /// The members that are running, are voters and have the leader's log.
     package var caughtUp: [String] {
-        let lagging = lag.filter { $0.entries > Self.maxLagEntries }.map(\.node)
+        let laggingNodes = lag.filter { $0.entries > Self.maxLagEntries }.map(\.node)
         return online.filter { node in
-            !lagging.contains(node) && replicas.first { $0.node == node }?.membership ?? "voter" == "voter"
+            let membership = replicas.first { $0.node == node }?.membership ?? "voter"
+            return membership == "voter" && !laggingNodes.contains(node)
         }
     }
 
     /// How many log entries each member is behind the leader. Members that do not report their log are left out.
     package var lag: [(node: String, entries: Int)] {
-        let newest = replicas.first { $0.node == leader }?.lastLogIndex ?? replicas.compactMap(\.lastLogIndex).max()
-        guard let newest else { return [] }
+        let newestIndex =
+            replicas.first { $0.node == leader }?.lastLogIndex ?? replicas.compactMap(\.lastLogIndex).max()
+        guard let newestIndex else { return [] }
         return replicas.compactMap { replica in
-            (replica.lastWritten ?? replica.lastLogIndex).map { (replica.node, max(0, newest.saturating(minus: $0))) }
+            (replica.lastWritten ?? replica.lastLogIndex).map {
+                (replica.node, max(0, newestIndex.saturating(minus: $0)))
+            }
         }
     }
 }

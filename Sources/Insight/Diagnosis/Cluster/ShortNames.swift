@@ -42,18 +42,27 @@ package struct ShortNames: Hashable, Sendable {
 
     /// Removes the leading and trailing words that all names have in common.
     private static func differences(of names: [String]) -> [String] {
-        let split = names.map(words)
-        guard let first = split.first, let fewest = split.map(\.count).min(), fewest > 0 else { return names }
-        var start = (0..<fewest - 1).prefix { place in split.allSatisfy { $0[place] == first[place] } }.count
-        let shared = (1..<fewest - start).prefix { place in
-            split.allSatisfy { $0[$0.count - place] == first[first.count - place] }
+        let wordsByName = names.map(words)
+        guard let firstWords = wordsByName.first, let minWordCount = wordsByName.map(\.count).min(), minWordCount > 0
+        else { return names }
+        // At least one word of each name must remain.
+        var start = (0..<minWordCount - 1).prefix { index in wordsByName.allSatisfy { $0[index] == firstWords[index] } }
+            .count
+        let suffixLength = (1..<minWordCount - start).prefix { index in
+            wordsByName.allSatisfy { $0[$0.count - index] == firstWords[firstWords.count - index] }
         }.count
         // A bare number is not a name, so keep the words before it, back to the beginning of the host.
-        while start > 0, first[start - 1].last != "@", split.contains(where: { $0[start].first?.isLetter != true }) {
+        while start > 0, firstWords[start - 1].last != "@",
+            wordsByName.contains(where: { $0[start].first?.isLetter != true })
+        {
             start -= 1
         }
-        let short = split.map { $0[start..<$0.count - shared].joined() }.map { shared > 0 ? String($0.dropLast()) : $0 }
-        return Set(short).count == names.count ? short : names
+        let shortNames = wordsByName.map { nameWords in
+            let middle = nameWords[start..<nameWords.count - suffixLength].joined()
+            let endsWithSeparator = suffixLength > 0
+            return endsWithSeparator ? String(middle.dropLast()) : middle
+        }
+        return Set(shortNames).count == names.count ? shortNames : names
     }
 
     /// Splits a name into words, each of which includes the separator that follows it.

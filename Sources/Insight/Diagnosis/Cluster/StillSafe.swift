@@ -47,8 +47,8 @@ package struct StillSafe: Sendable {
                 queue.id.name, queue.type, members: queue.members, online: isHomeAway ? [] : online,
                 isInMinority: queue.isInMinority)
         }
-        let watched = Set(log.queues.map(\.id))
-        for queue in listed where queue.exclusive != true && !watched.contains(queue.id) {
+        let watchedIDs = Set(log.queues.map(\.id))
+        for queue in listed where queue.exclusive != true && !watchedIDs.contains(queue.id) {
             add(unwatched: QueueLeadership(queue))
         }
     }
@@ -62,12 +62,14 @@ package struct StillSafe: Sendable {
             hasAllQueues = false
             return
         }
-        let possible = queue.members.filter {
+        let usableMembers = queue.members.filter {
             queue.needsMajority ? cluster[$0]?.state == .running : cluster[$0]?.isAway == false
         }
-        if queue.needsMajority, !possible.allSatisfy(queue.online.contains) { withOfflineMember.append(queue.id.name) }
-        let isInMinority = QueueLeadership.isMinority(type: queue.type, online: possible, of: queue.members)
-        add(queue.id.name, queue.type, members: queue.members, online: possible, isInMinority: isInMinority)
+        if queue.needsMajority, !usableMembers.allSatisfy(queue.online.contains) {
+            withOfflineMember.append(queue.id.name)
+        }
+        let isInMinority = QueueLeadership.isMinority(type: queue.type, online: usableMembers, of: queue.members)
+        add(queue.id.name, queue.type, members: queue.members, online: usableMembers, isInMinority: isInMinority)
     }
 
     private mutating func add(
@@ -76,12 +78,12 @@ package struct StillSafe: Sendable {
         guard let home = members.first else { return }
         if isInMinority { inMinority.append(name) }
         if type == .stream, members.count > 1 { streams.append(name) }
-        let needed = type.needsMajority ? members.count / 2 + 1 : 1
-        if online.count < needed {
+        let requiredMembers = type.needsMajority ? members.count / 2 + 1 : 1
+        if online.count < requiredMembers {
             stopped.append(name)
         } else if type == .classic, members.count == 1 {
             alone.append((name, home))
-        } else if online.count == needed {
+        } else if online.count == requiredMembers {
             next.append(name)
         }
     }
@@ -93,9 +95,9 @@ package struct StillSafe: Sendable {
 
     /// Why counting the nodes is not enough to call the cluster safe; nil if it is enough.
     private var doubt: String? {
-        let serving = cluster.nodes.filter(\.isServing).map(\.name)
+        let servingNodes = cluster.nodes.filter(\.isServing).map(\.name)
         if cluster.isSplit { return "Split brain: restarting a side loses the messages that only it has." }
-        if cluster.cutLinks.contains(where: { $0.between.allSatisfy(serving.contains) }) {
+        if cluster.cutLinks.contains(where: { $0.between.allSatisfy(servingNodes.contains) }) {
             return "A link is cut: queues may stall."
         }
         if !cluster.hasAllNodes { return "Only the nodes of the watched quorum queues are known." }

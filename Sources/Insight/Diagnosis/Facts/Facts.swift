@@ -24,7 +24,7 @@ final class Facts {
     /// See ``Diagnosis/findsCauses``.
     let findsCauses: Bool
     private let open: [Problem.Key: Problem]
-    private var known: [QueueID: QueueFacts] = [:]
+    private var cachedQueues: [QueueID: QueueFacts] = [:]
 
     init(
         _ observed: Observations, open: [Problem], symptoms: SymptomMemory, findsCauses: Bool, patience: Seconds,
@@ -96,19 +96,19 @@ final class Facts {
     func canApply(_ kind: Problem.Kind) -> Bool {
         guard findsCauses || kind.rule.layer != .cause else { return false }
         guard !kind.isOfCluster, kind != .queueDown else { return true }
-        let needs = kind.rule.needs
-        let context: [Source] =
-            needs.contains(.queues)
+        let requiredLists = kind.rule.needs
+        let supportingLists: [Source] =
+            requiredLists.contains(.queues)
             ? [.overview, .settings, .policies, .exchanges, .bindings, .connections, .consumers, .channels] : []
-        return !(needs + context).contains(where: observed.isAwaited)
+        return !(requiredLists + supportingLists).contains(where: observed.isAwaited)
     }
 
     // MARK: Queues
 
     func queue(_ id: QueueID) -> QueueFacts? {
-        if let queue = known[id] { return queue }
-        known[id] = observed.queues[id].map { QueueFacts(id, $0, self) }
-        return known[id]
+        if let queue = cachedQueues[id] { return queue }
+        cachedQueues[id] = observed.queues[id].map { QueueFacts(id, $0, self) }
+        return cachedQueues[id]
     }
 
     /// The queues that hold messages or have had traffic, by name. Streams and the queues of Warren's tails are left out.
@@ -117,7 +117,9 @@ final class Facts {
     private func isJudged(_ id: QueueID, _ record: QueueRecord) -> Bool {
         guard record.type != .stream, !id.name.hasPrefix("warren."), record.rules != nil else { return false }
         if record.consumerCount ?? 0 == 0, awaitsRouting { return false }
-        return record.history.rows.count > 1 || record.history.last?.total ?? 0 > 0
+        let hasChanged = record.history.rows.count > 1
+        let hasMessages = (record.history.last?.total ?? 0) > 0
+        return hasChanged || hasMessages
     }
 
     /// Whether a list that is needed to determine the role of a queue without consumers has yet to arrive.
@@ -136,8 +138,8 @@ final class Facts {
     /// For each queue, the queues that dead-letter into it.
     lazy var deadLetterSources: [QueueID: [QueueFacts]] = {
         let ids = observed.queues.records.filter { $0.value.rules?.deadLetterExchange != nil }.keys
-        return ids.sorted().compactMap(queue).reduce(into: [:]) { found, source in
-            for target in source.deadLetterTargets { found[target.id, default: []].append(source) }
+        return ids.sorted().compactMap(queue).reduce(into: [:]) { sourcesByTarget, source in
+            for target in source.deadLetterTargets { sourcesByTarget[target.id, default: []].append(source) }
         }
     }()
 
@@ -185,11 +187,12 @@ final class Facts {
     lazy var vhostsWithReplies: Set<ExactName> = {
         guard observed.broker?.isRabbitMQ == true, !observed.capabilities.isAtLeast(4, 2) else { return [] }
         let channels = observed.channels.values
-        let consuming = Set(channels.filter { $0.info.consumerCount ?? 0 > 0 }.map(\.info.connectionName))
-        let replying = channels.filter {
-            consuming.contains($0.info.connectionName) && $0.history.map(\.dropped).change(over: periods.history) > 0
+        let consumingConnections = Set(channels.filter { $0.info.consumerCount ?? 0 > 0 }.map(\.info.connectionName))
+        let replyingChannels = channels.filter {
+            consumingConnections.contains($0.info.connectionName)
+                && $0.history.map(\.dropped).change(over: periods.history) > 0
         }
-        return Set(replying.compactMap(\.info.vhost?.exact)).filter { vhost in
+        return Set(replyingChannels.compactMap(\.info.vhost?.exact)).filter { vhost in
             let counts = observed.exchanges[ObjectID(vhost: vhost.wrappedValue, name: "")]?.history.last
             return counts?.published ?? 0 > counts?.accepted ?? 0
         }
@@ -225,8 +228,8 @@ final class Facts {
     func steadyRate(of counter: Timeline<Int>, slack: (Seconds) -> Int = { _ in 0 }) -> (rate: Double, window: Seconds)?
     {
         // A diagnosis that has just started has less history than the shortest period.
-        let short = counter.span >= lag && counter.span < periods.recent ? [counter.span] : []
-        for window in short + periods.all {
+        let shortWindows = counter.span >= lag && counter.span < periods.recent ? [counter.span] : []
+        for window in shortWindows + periods.all {
             guard counter.rises(over: window), counter.change(over: window) > slack(window) else { continue }
             // A long window can include a rise that has ended, and jitter can make that rise seem to continue. So the
             // second half of the window must show the rise too.

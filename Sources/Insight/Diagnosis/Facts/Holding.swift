@@ -12,7 +12,11 @@ extension Timeline<StatsSample> {
     }
 
     /// How long consumers have usually held messages before the next acknowledgement arrived.
-    var usualHold: Seconds { map { $0.unacked > 0 ? $0.settled : -1 }.usualPause { $0 >= 0 } }
+    var usualHold: Seconds {
+        let idle = -1
+        let acksWhileHolding = map { $0.unacked > 0 ? $0.settled : idle }
+        return acksWhileHolding.usualPause { $0 > idle }
+    }
 }
 
 extension QueueFacts {
@@ -35,9 +39,9 @@ extension QueueFacts {
             // A channel's figures cover all its consumers, including those of other queues. So its stall time is used
             // only if this is its only consumer.
             let channelUnacked = consumer.channel?.last?.unacked
-            let isAlone =
+            let isOnlyConsumerOfChannel =
                 consumer.info.channelDetails?.name.flatMap { facts.observed.channels[$0]?.info.consumerCount } == 1
-            let channelStall = isAlone ? consumer.channel?.stalledFor ?? 0 : 0
+            let channelStall = isOnlyConsumerOfChannel ? consumer.channel?.stalledFor ?? 0 : 0
             let seconds = max(
                 channelUnacked == 0 ? 0 : queueStall,
                 min(channelStall, history.duration { $0.unacked > 0 } + facts.lag))
@@ -50,18 +54,23 @@ extension QueueFacts {
     /// The stalls of AMQP 1.0 links and MQTT clients, whose deliveries the broker's counters do not include.
     var uncountedStalls: [(client: Client, held: Int, seconds: Seconds)] {
         guard latest.unacked > 0 else { return [] }
-        let levels = min(total.notFallenFor, history.map(\.unacked).unchangedFor)
-        let links = (facts.consumingLinks[id] ?? []).compactMap { client, history -> (Client, Int, Seconds)? in
+        let queueUnchangedFor = min(total.notFallenFor, history.map(\.unacked).unchangedFor)
+        let linkStalls = (facts.consumingLinks[id] ?? []).compactMap { client, history -> (Client, Int, Seconds)? in
             guard let held = history.last?.unsettled, held > 0 else { return nil }
-            return (client, held, quietTime(of: history.map { [$0.deliveryCount, $0.unsettled] }, or: levels))
+            return (
+                client, held, quietTime(of: history.map { [$0.deliveryCount, $0.unsettled] }, or: queueUnchangedFor)
+            )
         }
-        let devices = consumers.compactMap { consumer -> (Client, Int, Seconds)? in
-            guard let client = consumer.client, let sent = facts.observed.connections[client.connection]?.sent,
-                sent.last != nil
+        let mqttStalls = consumers.compactMap { consumer -> (Client, Int, Seconds)? in
+            guard let client = consumer.client, let sentBytes = facts.observed.connections[client.connection]?.sent,
+                sentBytes.last != nil
             else { return nil }
-            return (client, latest.unacked, quietTime(of: sent.map { $0 / Self.minMQTTMessageSize }, or: levels))
+            return (
+                client, latest.unacked,
+                quietTime(of: sentBytes.map { $0 / Self.minMQTTMessageSize }, or: queueUnchangedFor)
+            )
         }
-        return links + devices
+        return linkStalls + mqttStalls
     }
 
     /// For how long a figure has been unchanged. If it was never seen to change, it may have been unchanged for longer
@@ -74,9 +83,12 @@ extension QueueFacts {
 extension QueueFacts {
     /// How long its AMQP 1.0 links have usually held a message before they took the next one.
     var usualUncountedHold: Seconds {
-        (facts.consumingLinks[id] ?? []).map {
-            $0.history.map { $0.unsettled > 0 ? $0.deliveryCount : -1 }.usualPause { $0 >= 0 }
-        }.max() ?? 0
+        let idle = -1
+        let usualHolds = (facts.consumingLinks[id] ?? []).map { link in
+            let deliveriesWhileHolding = link.history.map { $0.unsettled > 0 ? $0.deliveryCount : idle }
+            return deliveriesWhileHolding.usualPause { $0 > idle }
+        }
+        return usualHolds.max() ?? 0
     }
 
     /// How long the queue has usually grown before a consumer took something.

@@ -96,12 +96,12 @@ final class QueueFacts {
 
     /// For how long the oldest of its consumers has been connected; infinite if that is not known.
     var consumedFor: Seconds {
-        guard let listed = record.consumers, hasConsumers, facts.has(.connections) else { return .infinity }
+        guard let listedConsumers = record.consumers, hasConsumers, facts.has(.connections) else { return .infinity }
         // A local shovel has no connection, so its age is unknown.
         if facts.observed.shovels.values.contains(where: { $0.mayConsume(id) }) { return .infinity }
         // Add the AMQP 1.0 links separately, because the list of consumers does not name their connections.
         let clients =
-            listed.compactMap { facts.client(of: $0.channelDetails, in: id.vhost) }
+            listedConsumers.compactMap { facts.client(of: $0.channelDetails, in: id.vhost) }
             + (facts.consumingLinks[id] ?? []).map(\.client)
         // Skip a client that has just disconnected and is no longer among the connections.
         let connections = clients.compactMap { facts.observed.connections[$0.connection] }
@@ -111,7 +111,8 @@ final class QueueFacts {
     /// For how long the broker's counters have included all deliveries of the queue; 0 if they miss some, or if that is
     /// not known.
     var countedFor: Seconds {
-        guard facts.hasCounters, !hasConsumers || record.consumers?.isEmpty == false else { return 0 }
+        let areConsumersKnown = !hasConsumers || record.consumers?.isEmpty == false
+        guard facts.hasCounters, areConsumersKnown else { return 0 }
         guard record.consumers?.allSatisfy(\.isCounted) != false else { return 0 }
         return record.uncountedAt.map { max(0, history.end - $0 - facts.lag) } ?? .infinity
     }
@@ -145,7 +146,8 @@ final class QueueFacts {
         if isErrorQueue { return .deadLetters }
         if !failingSources.isEmpty, !isFedByPublishers { return .deadLetters }
         // A queue that rejects publishes when it is full hurts its publishers, so it is not a harmless buffer.
-        guard rules.limitsLength ? !rules.refusesWhenFull : rules.messageTTL != nil else { return .work }
+        let dropsOldMessages = rules.limitsLength ? !rules.refusesWhenFull : rules.messageTTL != nil
+        guard dropsOldMessages else { return .work }
         let isForMonitor =
             facts.routing?.bindingsToQueue[id]?.allSatisfy { Purpose.optionalEvents.matches($0.source) } == true
         if isForMonitor { return .buffer }
@@ -183,10 +185,10 @@ final class QueueFacts {
     /// Whether queues with consumers get the same messages: they share a binding with this queue and have a similar
     /// publish rate.
     private var hasConsumedSibling: Bool {
-        guard let routing = facts.routing, let own = routing.bindingsToQueue[id] else { return false }
-        let candidates = Set(own.map(\.sourceID)).flatMap { routing.exchanges[$0]?.bindings ?? [] }
+        guard let routing = facts.routing, let ownBindings = routing.bindingsToQueue[id] else { return false }
+        let candidates = Set(ownBindings.map(\.sourceID)).flatMap { routing.exchanges[$0]?.bindings ?? [] }
         func overlapsOwnBindings(_ binding: BindingInfo) -> Bool {
-            let hasSameKey = own.contains {
+            let hasSameKey = ownBindings.contains {
                 $0.sourceID == binding.sourceID && $0.routingKey.exact == binding.routingKey.exact
             }
             if hasSameKey { return true }
@@ -204,9 +206,9 @@ final class QueueFacts {
         if span < facts.lag + facts.comparableTime { return true }
         // An import into this queue alone distorts the longer windows, and a pause distorts the shorter ones.
         return [span, span / 2, span / 8].contains { window in
-            let shared = siblings.reduce(0) { $0 + $1.published.rate(over: window) }
-            guard shared > 0 || window == span else { return false }
-            return shared >= Self.sameTrafficShare * published.rate(over: window)
+            let siblingRate = siblings.reduce(0) { $0 + $1.published.rate(over: window) }
+            guard siblingRate > 0 || window == span else { return false }
+            return siblingRate >= Self.sameTrafficShare * published.rate(over: window)
         }
     }
 
@@ -234,15 +236,16 @@ final class QueueFacts {
     /// A policy that would give it a dead-letter exchange, if another policy did not outrank it. Only one policy applies to a
     /// queue (RabbitMQ, "Policies").
     private var displacedPolicy: String? {
-        guard let applied = record.info?.policy else { return nil }
+        guard let appliedPolicy = record.info?.policy else { return nil }
         let policy = facts.deadLetterPolicies.matching(id, PolicySubject(queueType: record.type))
-        return policy?.name == applied ? nil : policy?.name
+        return policy?.name == appliedPolicy ? nil : policy?.name
     }
 
     /// Whether it has appeared since the exchanges or the bindings were read.
     private var isNewerThanRouting: Bool {
-        let routedAt = min(facts.observed.readAt[.bindings] ?? 0, facts.observed.readAt[.exchanges] ?? 0)
-        return record.firstSeen != facts.observed.queues.firstListedAt && routedAt < record.firstSeen - 1
+        let routingReadAt = min(facts.observed.readAt[.bindings] ?? 0, facts.observed.readAt[.exchanges] ?? 0)
+        let wasInFirstList = record.firstSeen == facts.observed.queues.firstListedAt
+        return !wasInFirstList && routingReadAt < record.firstSeen - 1
     }
 
     /// What becomes of a message that the queue dead-letters.
@@ -252,19 +255,18 @@ final class QueueFacts {
         }
         // With at-least-once dead-lettering, a queue keeps its dead letters until they can be routed. Also assume that
         // they are kept if the routes are unknown or out of date.
-        guard !(rules.wantsAtLeastOnce && rules.refusesWhenFull), let routing = facts.routing,
-            let routes = deadLetterRoutes,
-            !isNewerThanRouting
+        let isAtLeastOnce = rules.wantsAtLeastOnce && rules.refusesWhenFull
+        guard !isAtLeastOnce, let routing = facts.routing, let routes = deadLetterRoutes, !isNewerThanRouting
         else { return .kept(in: deadLetterTargets.map(\.id.name)) }
         guard routing.hasExchange(ObjectID(vhost: id.vhost, name: exchange)) else { return .missingExchange(exchange) }
-        let unrouted = routes.filter { $0.queues == [] && !$0.route.passesPlugin }
+        let deadEnds = routes.filter { $0.queues == [] && !$0.route.passesPlugin }
         // Messages that were sent to the queue by its name have that name as their key, regardless of its bindings.
         let mayComeByName =
             rules.deadLetterKey == nil
             && !routing.route(from: ObjectID(vhost: id.vhost, name: exchange), keys: [Array(id.name.utf8)]).queues
                 .isEmpty
-        guard unrouted.count == routes.count, !mayComeByName else { return .kept(in: deadLetterTargets.map(\.id.name)) }
-        return .noRoute(exchange: exchange, key: unrouted.first?.key)
+        guard deadEnds.count == routes.count, !mayComeByName else { return .kept(in: deadLetterTargets.map(\.id.name)) }
+        return .noRoute(exchange: exchange, key: deadEnds.first?.key)
     }()
 
     // MARK: Losses
@@ -279,8 +281,8 @@ final class QueueFacts {
 
     /// The messages per second that are proven to leave the queue without being delivered, and the period that shows it.
     lazy var unread: (rate: Double, window: Seconds)? = {
-        let found = facts.steadyRate(of: history.map(\.unread), slack: unreadSlack)
-        return found.flatMap { $0.window <= soundFor ? $0 : nil }
+        let loss = facts.steadyRate(of: history.map(\.unread), slack: unreadSlack)
+        return loss.flatMap { $0.window <= soundFor ? $0 : nil }
     }()
 
     var unreadRate: Double? { unread?.rate }
@@ -288,31 +290,32 @@ final class QueueFacts {
     /// The delivered messages per second that are proven to be rejected for good; nil if none are.
     lazy var discardRate: Double? = {
         // Deliveries and acks are sampled together. Only the unacknowledged count is from a different moment.
-        let found = facts.steadyRate(of: history.map(\.discarded)) { window in
+        let discards = facts.steadyRate(of: history.map(\.discarded)) { window in
             let mostHeld = history.values(from: window).map { $0.unacked + $0.keptBack }.max() ?? 0
             let noise = delivered.change(over: window) / Self.discardNoise.deliveries + Self.discardNoise.always
             // The held messages can distort the count at both ends of the window.
             return 2 * mostHeld + noise
         }
-        guard let found, found.window <= soundFor else { return nil }
+        guard let discards, discards.window <= soundFor else { return nil }
         // A requeued message looks discarded until its next delivery. If the queue has had a backlog, such messages may
         // still be waiting, so check that messages have really left the queue.
-        let gone = history.map { $0.published - $0.settled - $0.total }
-        let mayRequeue = ready.duration { $0 > 0 } >= found.window
-        return mayRequeue && gone.rate(over: found.window) < found.rate / 2 ? nil : found.rate
+        let removedWithoutAck = history.map { $0.published - $0.settled - $0.total }
+        let mayRequeue = ready.duration { $0 > 0 } >= discards.window
+        if mayRequeue, removedWithoutAck.rate(over: discards.window) < discards.rate / 2 { return nil }
+        return discards.rate
     }()
 
-    /// The limit that it has reached, or nearly: a consumer may just have taken some messages.
+    /// The limit that the queue has reached. Being close counts too, because a consumer may just have taken messages.
     lazy var reachedLimit: QueueLimit? = {
         let length = Double(latest.ready + latest.keptBack)
-        if let most = rules.maxLength, length >= (Self.fullShare.ofMessages * Double(most)).rounded(.down) {
-            return .messages(most)
+        if let limit = rules.maxLength, length >= (Self.fullShare.ofMessages * Double(limit)).rounded(.down) {
+            return .messages(limit)
         }
-        guard let most = rules.maxBytes, let bytes = record.info?.messageBytesReady, latest.ready > 0 else {
+        guard let limit = rules.maxBytes, let bytes = record.info?.messageBytesReady, latest.ready > 0 else {
             return nil
         }
         let bytesWithNextMessage = Double(bytes) * (1 + 1 / Double(latest.ready))
-        return bytesWithNextMessage >= Self.fullShare.ofBytes * Double(most) ? .bytes(most) : nil
+        return bytesWithNextMessage >= Self.fullShare.ofBytes * Double(limit) ? .bytes(limit) : nil
     }()
 
     /// When it will reach its limit if it goes on growing as it has; nil if it will not.

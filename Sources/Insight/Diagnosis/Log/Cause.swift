@@ -2,9 +2,9 @@
 package protocol Cause: Sendable {
     /// What is wrong, to follow the subject's name: "3 of 4 consumers have not acked for 4m".
     var summary: String { get }
-    /// Why the diagnosis says so, in whole sentences.
+    /// The observations that show the problem, in whole sentences.
     var evidence: [String] { get }
-    /// What will happen if nothing is done; nil if nothing more will.
+    /// What will happen if nobody acts; nil if there are no further consequences.
     var outlook: String? { get }
     /// What a person can do, the best first.
     var remedies: [Remedy] { get }
@@ -52,14 +52,17 @@ protocol ProblemRule: Cause {
     static var layer: Layer { get }
     /// The lists that the rule needs, both to find a problem and to know that the problem has ended.
     static var needs: [Source] { get }
-    /// The kinds of problems that count as effects of this problem if they share an object with it. A problem of a node
-    /// needs no shared object, but explains only problems that did not start before it.
+    /// The kinds of problems that this problem can cause.
+    ///
+    /// An open problem of one of these kinds is shown as an effect of this problem if both involve the same object,
+    /// such as a queue. A problem of the cluster (see ``Problem/Kind/isOfCluster``) can affect any object, so it also
+    /// explains problems of these kinds that began at about the same time or later.
     static var explains: Set<Problem.Kind> { get }
 
     static func find(in facts: Facts) -> [Detection]
 
-    /// The objects that may have this problem, but need more readings because the broker keeps no history that would
-    /// decide it.
+    /// The objects that may have this problem. The broker keeps no history that would confirm it, so the rule needs
+    /// more readings to decide.
     static func doubts(in facts: Facts) -> [Doubt]
 }
 

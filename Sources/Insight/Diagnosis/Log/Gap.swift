@@ -50,7 +50,7 @@ package enum Gap: Hashable, Sendable, Codable {
         }
     }
 
-    /// Whether it only means that the first answers about the queues are on their way.
+    /// Whether the gap exists only because the first responses about the queues have not arrived yet.
     var isOfFirstLook: Bool {
         switch self {
         case .notRead, .suspectsUnread: true
@@ -139,8 +139,8 @@ package enum Gap: Hashable, Sendable, Codable {
         var gaps = Source.allCases.compactMap { source in
             observed.failures[source].map { Gap.failed(source, reason: $0) }
         }
-        let unknown = observed.nodes.filter { $0.state == .unknown }.map(\.name)
-        if !unknown.isEmpty { gaps.append(.nodesUnknown(unknown)) }
+        let unknownNodes = observed.nodes.filter { $0.state == .unknown }.map(\.name)
+        if !unknownNodes.isEmpty { gaps.append(.nodesUnknown(unknownNodes)) }
         if observed.nodes.contains(where: { $0.isWaiting == true }) { gaps.append(.linksUnknown) }
         if !observed.overdue.isEmpty { gaps.append(.overdue(observed.overdue)) }
         if let failure = observed.detailFailure, facts.now - failure.at < facts.periods.long {
@@ -154,23 +154,25 @@ package enum Gap: Hashable, Sendable, Codable {
             gaps.append(.alarmsUnknown)
         }
         if !facts.hasCounters { gaps.append(.statisticsOff) }
-        let closed = observed.vhosts.values.filter(\.info.isClosed).map(\.info.name).sorted()
-        if !closed.isEmpty { gaps.append(.closedVhosts(closed)) }
+        let closedVhosts = observed.vhosts.values.filter(\.info.isClosed).map(\.info.name).sorted()
+        if !closedVhosts.isEmpty { gaps.append(.closedVhosts(closedVhosts)) }
         if observed.broker?.seesAllClients == false { gaps.append(.otherUsersClients) }
-        let unread = facts.suspects.filter { $0.isFirst && $0.isUrgent }
-        if !unread.isEmpty { gaps.append(.suspectsUnread(Queues(unread.map(\.id)))) }
+        let unreadSuspects = facts.suspects.filter { $0.isFirst && $0.isUrgent }
+        if !unreadSuspects.isEmpty { gaps.append(.suspectsUnread(Queues(unreadSuspects.map(\.id)))) }
         let awaitsList = facts.doubts.contains { $0.awaitsSecondReading(observed) }
         if awaitsList || facts.clientQuestions.contains(where: \.isUrgent) { gaps.append(.clientsUnread) }
-        let undecided = Set(facts.doubts.map(\.subject)).subtracting(facts.troubled)
-        if !undecided.isEmpty { gaps.append(.undecided(undecided.sorted { $0.id < $1.id })) }
-        let young = facts.queues.filter(\.isObservedTooBriefly).map(\.id)
-        if !young.isEmpty { gaps.append(.observedBriefly(Queues(young), ids: young)) }
-        let mayDrop = facts.queues.filter { $0.rules.messageTTL != nil || $0.reachedLimit != nil }
-        if facts.stableFor < facts.periods.recent, !mayDrop.isEmpty {
-            gaps.append(.countersUnsettled(Queues(mayDrop.map(\.id))))
+        let undecidedObjects = Set(facts.doubts.map(\.subject)).subtracting(facts.troubled)
+        if !undecidedObjects.isEmpty { gaps.append(.undecided(undecidedObjects.sorted { $0.id < $1.id })) }
+        let brieflyObservedQueues = facts.queues.filter(\.isObservedTooBriefly).map(\.id)
+        if !brieflyObservedQueues.isEmpty {
+            gaps.append(.observedBriefly(Queues(brieflyObservedQueues), ids: brieflyObservedQueues))
         }
-        let uncounted = mayDrop.filter { $0.record.consumers?.allSatisfy(\.isCounted) == false }
-        if !uncounted.isEmpty { gaps.append(.deliveriesNotCounted(Queues(uncounted.map(\.id)))) }
+        let droppingQueues = facts.queues.filter { $0.rules.messageTTL != nil || $0.reachedLimit != nil }
+        if facts.stableFor < facts.periods.recent, !droppingQueues.isEmpty {
+            gaps.append(.countersUnsettled(Queues(droppingQueues.map(\.id))))
+        }
+        let uncountedQueues = droppingQueues.filter { $0.record.consumers?.allSatisfy(\.isCounted) == false }
+        if !uncountedQueues.isEmpty { gaps.append(.deliveriesNotCounted(Queues(uncountedQueues.map(\.id)))) }
         let shovels = observed.shovels.filter(\.value.hidesItsTarget).keys.sorted()
         if !shovels.isEmpty { gaps.append(.shovelTargetsUnknown(shovels)) }
         if !facts.vhostsWithReplies.isEmpty {
@@ -183,7 +185,8 @@ package enum Gap: Hashable, Sendable, Codable {
 extension BrokerObject {
     /// An object without a virtual host, such as a user, belongs to all of them.
     fileprivate func belongs(to name: String) -> Bool {
-        type == .vhost ? self.name.exact == name.exact : vhost.isEmpty || vhost.exact == name.exact
+        if type == .vhost { return self.name.exact == name.exact }
+        return vhost.isEmpty || vhost.exact == name.exact
     }
 }
 

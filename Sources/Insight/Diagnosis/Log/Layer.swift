@@ -29,17 +29,17 @@ enum Symptom: CaseIterable, Sendable {
 /// The general symptoms that the last evaluations have found, including those that a cause explains. A symptom belongs to its
 /// queue, so it lasts while its causes and its clients change.
 struct SymptomMemory: Sendable {
-    private var seen: [Problem.Key: (evidence: any Cause, at: Seconds)] = [:]
+    private var sightings: [Problem.Key: (evidence: any Cause, at: Seconds)] = [:]
 
     subscript<Found: ProblemRule>(type: Found.Type, of subject: BrokerObject) -> Found? {
-        seen[Problem.Key(kind: Found.kind, subject: subject)]?.evidence as? Found
+        sightings[Problem.Key(kind: Found.kind, subject: subject)]?.evidence as? Found
     }
 
     /// Keeps a symptom for as long as its problem would stay open.
     mutating func update(with detections: [Detection], _ facts: Facts) {
-        seen = seen.filter { facts.now - $0.value.at <= facts.clearingTime }
+        sightings = sightings.filter { facts.now - $0.value.at <= facts.clearingTime }
         for detection in detections where detection.key.kind.isGeneral {
-            seen[detection.key] = (detection.cause, facts.now)
+            sightings[detection.key] = (detection.cause, facts.now)
         }
     }
 }

@@ -33,15 +33,16 @@ package struct Mutes: Hashable, Sendable, Codable {
 
     /// Applies only the difference between two other values, so that two consoles do not overwrite each other's mutes.
     package mutating func apply(changesFrom old: Mutes, to new: Mutes) {
-        let changed = Set(old.all).symmetricDifference(new.all).map(\.key)
-        all = all.filter { !changed.contains($0.key) } + new.all.filter { changed.contains($0.key) }
+        let changedKeys = Set(old.all).symmetricDifference(new.all).map(\.key)
+        all = all.filter { !changedKeys.contains($0.key) } + new.all.filter { changedKeys.contains($0.key) }
     }
 
     /// The mute that covers a problem at a time since 1970; nil if there is none, or if the problem has become worse.
     package func mute(of problem: Problem, at now: Seconds) -> Mute? {
-        all.first {
-            $0.key == problem.key && $0.until ?? .infinity > now && problem.severity <= $0.severity
-                && problem.cause.size < max($0.size, Self.minSize) * Self.worsening
+        all.first { mute in
+            guard mute.key == problem.key, (mute.until ?? .infinity) > now else { return false }
+            let sizeLimit = max(mute.size, Self.minSize) * Self.worsening
+            return problem.severity <= mute.severity && problem.cause.size < sizeLimit
         }
     }
 }

@@ -1,6 +1,6 @@
 package import WarrenManagementModel
 
-/// Something that is wrong on a broker, from its beginning to its end.
+/// Something that is wrong on a broker, from the time it starts until it ends.
 package struct Problem: Sendable {
     /// Only warnings and critical problems are alarms.
     package enum Severity: String, Sendable, Codable, CaseIterable, Comparable {
@@ -127,8 +127,13 @@ package struct Chart: Sendable {
 
     /// Replaces the last value with the queue's newest count, so that the chart agrees with the screen.
     mutating func end(with backlog: Backlog) {
-        let newest: [Figure: Int?] = [.ready: backlog.ready, .unacked: backlog.unacknowledged]
-        if case let count?? = newest[figure], !values.isEmpty { values[values.count - 1] = Double(count) }
+        let newestCount: Int? =
+            switch figure {
+            case .ready: backlog.ready
+            case .unacked: backlog.unacknowledged
+            default: nil
+            }
+        if let newestCount, !values.isEmpty { values[values.count - 1] = Double(newestCount) }
     }
 }
 

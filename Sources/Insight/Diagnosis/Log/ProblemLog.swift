@@ -41,15 +41,18 @@ package struct ProblemLog: Sendable, Codable {
 
     mutating func update(with detections: [Detection], _ facts: Facts) {
         let now = facts.now
-        let wasQuiet = open.isEmpty
-        var before = Dictionary(open.map { ($0.key, $0) }) { $1 }
+        let hadNoProblems = open.isEmpty
+        var previousProblems = Dictionary(open.map { ($0.key, $0) }) { $1 }
         open = detections.uniqued(on: \.key).map { detection in
-            Problem(detection, continuing: before.removeValue(forKey: detection.key), facts)
+            Problem(detection, continuing: previousProblems.removeValue(forKey: detection.key), facts)
         }
         let newSubjects = Set(open.filter { $0.foundAt == now && $0.severity > .info }.map(\.subject))
         // A problem of the whole broker is superseded once the object at fault is found.
         let newKinds = Set(open.filter { $0.foundAt == now }.map(\.kind))
-        for var problem in before.values.sorted(by: { ($0.foundAt, $0.subject.id) < ($1.foundAt, $1.subject.id) }) {
+        let undetectedProblems = previousProblems.values.sorted {
+            ($0.foundAt, $0.subject.id) < ($1.foundAt, $1.subject.id)
+        }
+        for var problem in undetectedProblems {
             problem.isSuperseded =
                 problem.subject == .broker ? newKinds.contains(problem.kind) : newSubjects.contains(problem.subject)
             guard problem.isSuperseded || hasEnded(problem, facts) else {
@@ -65,19 +68,19 @@ package struct ProblemLog: Sendable, Codable {
             ended = ended.suffix(Self.maxEnded - 1) + [problem]
         }
         for index in open.indices where open[index].lacksFreshData(facts.observed) { open[index].freshness = .stale }
-        let order = Dictionary(uniqueKeysWithValues: zip(Problem.Kind.allCases, 0...))
-        open.sort { (order[$0.kind] ?? 0, $0.subject.id) < (order[$1.kind] ?? 0, $1.subject.id) }
+        let rankByKind = Dictionary(uniqueKeysWithValues: zip(Problem.Kind.allCases, 0...))
+        open.sort { (rankByKind[$0.kind] ?? 0, $0.subject.id) < (rankByKind[$1.kind] ?? 0, $1.subject.id) }
         link(slack: facts.periods.recent)
-        let old = (notChecked, roles, uncounted, uncountedProtocols, hasLooked)
+        let previousState = (notChecked, roles, uncounted, uncountedProtocols, hasLooked)
         notChecked = Gap.all(facts)
-        roles = Dictionary(
-            uniqueKeysWithValues: facts.queues.filter { $0.latest.total > 0 && $0.role != .work }.map {
-                ($0.id, $0.role)
-            })
+        let nonWorkQueues = facts.queues.filter { $0.latest.total > 0 && $0.role != .work }
+        roles = Dictionary(uniqueKeysWithValues: nonWorkQueues.map { ($0.id, $0.role) })
         uncounted = UncountedTraffic.all(facts)
         uncountedProtocols = UncountedTraffic.protocols(facts)
         hasLooked = hasLooked || !notChecked.contains { $0.isOfFirstLook }
-        if !wasQuiet || !open.isEmpty || old != (notChecked, roles, uncounted, uncountedProtocols, hasLooked) {
+        if !hadNoProblems || !open.isEmpty
+            || previousState != (notChecked, roles, uncounted, uncountedProtocols, hasLooked)
+        {
             revision += 1
         }
     }
@@ -96,25 +99,26 @@ package struct ProblemLog: Sendable, Codable {
         if problem.severity == .info { return true }
         // A queue's state and a node's figures are reported rather than inferred, so their problems need no clearing
         // time.
-        let quiet = problem.kind == .queueDown || problem.subject.type == .node ? 0 : facts.clearingTime
-        return problem.kind.rule.needs.allSatisfy { observed.readAt[$0] ?? 0 > problem.seenAt }
-            && facts.now > problem.seenAt + quiet
+        let isReported = problem.kind == .queueDown || problem.subject.type == .node
+        let clearingTime = isReported ? 0 : facts.clearingTime
+        let hasNewerReadings = problem.kind.rule.needs.allSatisfy { (observed.readAt[$0] ?? 0) > problem.seenAt }
+        return hasNewerReadings && facts.now > problem.seenAt + clearingTime
     }
 
     /// Sets each problem's parent to the first problem that explains it. If that problem has a parent itself, that
     /// parent is used.
     private mutating func link(slack: Seconds) {
-        var byObject: [BrokerObject: [Int]] = [:]
-        var ofCluster: [Int] = []
+        var causesByObject: [BrokerObject: [Int]] = [:]
+        var clusterCauses: [Int] = []
         for (index, problem) in open.enumerated() {
             let candidates =
-                problem.objects.flatMap { byObject[$0] ?? [] }
-                + ofCluster.filter { open[$0].begin - slack <= problem.begin }
-            let cause = candidates.filter { open[$0].kind.rule.explains.contains(problem.kind) }.min()
-            open[index].parent = cause.map { open[$0].parent ?? open[$0].key }
+                problem.objects.flatMap { causesByObject[$0] ?? [] }
+                + clusterCauses.filter { open[$0].begin - slack <= problem.begin }
+            let causeIndex = candidates.filter { open[$0].kind.rule.explains.contains(problem.kind) }.min()
+            open[index].parent = causeIndex.map { open[$0].parent ?? open[$0].key }
             guard problem.severity > .info, !problem.kind.rule.explains.isEmpty else { continue }
-            if problem.kind.isOfCluster { ofCluster.append(index) }
-            for object in problem.objects { byObject[object, default: []].append(index) }
+            if problem.kind.isOfCluster { clusterCauses.append(index) }
+            for object in problem.objects { causesByObject[object, default: []].append(index) }
         }
     }
 }
@@ -122,26 +126,28 @@ package struct ProblemLog: Sendable, Codable {
 extension Problem {
     /// Whether the readings that show it are stale. Nodes are asked individually, so their state depends on no list.
     fileprivate func lacksFreshData(_ observed: Observations) -> Bool {
-        guard !kind.isOfCluster || kind == .alarm else { return false }
-        let sources =
+        if kind.isOfCluster, kind != .alarm { return false }
+        let staleSources =
             kind == .alarm ? [Source.nodes].filter(observed.overdue.contains) : kind.rule.needs.filter(observed.isStale)
-        return observed.contactFailure != nil || !sources.isEmpty
+        return observed.contactFailure != nil || !staleSources.isEmpty
     }
 
     fileprivate init(_ detection: Detection, continuing old: Problem?, _ facts: Facts) {
         // A problem whose severity rises above `info` counts as a new problem.
         let old = old?.severity == .info && detection.severity > .info ? nil : old
         let begin = facts.now - detection.lasted
-        // The beginning is known only if the evidence reaches back to before it.
+        // The start of the problem is known only if the evidence also covers some time before that start.
         let knownFrom = detection.chart.map { facts.now - $0.timeline.span } ?? facts.observed.startedAt ?? facts.now
+        let evidenceStart = min(knownFrom, facts.observed.startedAt ?? .infinity)
+        let hasEarlierEvidence = begin > evidenceStart + facts.lag
         self.init(
             key: detection.key, severity: detection.severity, objects: detection.objects, cause: detection.cause,
             begin: old?.begin ?? begin,
             isBeginKnown: old?.isBeginKnown ?? detection.isBeginKnown
-                ?? (begin > min(knownFrom, facts.observed.startedAt ?? .infinity) + facts.lag),
+                ?? hasEarlierEvidence,
             foundAt: old?.foundAt ?? facts.now, seenAt: facts.now,
             chart: detection.severity > .info ? detection.chart.flatMap(Chart.init) : nil)
-        guard subject.type == .queue, let shown = facts.observed.backlogs[subject.id] else { return }
-        chart?.end(with: shown)
+        guard subject.type == .queue, let backlog = facts.observed.backlogs[subject.id] else { return }
+        chart?.end(with: backlog)
     }
 }

@@ -24,28 +24,30 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
 
     static func protocols(_ facts: Facts) -> [String] {
         guard facts.observed.broker?.isRabbitMQ == true else { return [] }
-        let others = facts.observed.connections.values.map(\.info).compactMap { connection -> String? in
+        let protocolNames = facts.observed.connections.values.map(\.info).compactMap { connection -> String? in
             if connection.isMQTT { return "MQTT" }
             if connection.hasSessions { return "AMQP 1.0" }
             return connection.protocol == "stream" ? "stream" : nil
         }
-        return Set(others).sorted()
+        return Set(protocolNames).sorted()
     }
 
     static func all(_ facts: Facts) -> [QueueID: UncountedTraffic] {
-        var found: [QueueID: UncountedTraffic] = [:]
+        var traffic: [QueueID: UncountedTraffic] = [:]
         func add(_ rate: Rate, into queues: some Sequence<QueueID>) {
-            for id in queues { found[id, default: UncountedTraffic()].incoming = found[id]?.incoming + rate }
+            for id in queues { traffic[id, default: UncountedTraffic()].incoming = traffic[id]?.incoming + rate }
         }
-        func reached(from exchange: String, key: String?, in vhost: String) -> (queues: [QueueID], isExact: Bool) {
+        func routedQueues(from exchange: String, key: String?, in vhost: String) -> (queues: [QueueID], isExact: Bool) {
             let route = facts.routing?.route(
                 from: ObjectID(vhost: vhost, name: exchange), keys: key.map { [Array($0.utf8)] })
             return (route?.queues.map { QueueID(vhost: vhost, name: $0.wrappedValue) } ?? [], route?.isExact == true)
         }
-        add(
-            .unknown,
-            into: facts.deadLetterSources.keys.lazy.filter { facts.observed.queues[$0]?.latest?.total ?? 0 > 0 })
-        guard facts.observed.broker?.isRabbitMQ == true else { return found }
+        // No counter includes the dead letters that arrive in a queue.
+        let deadLetterTargets = facts.deadLetterSources.keys.filter {
+            (facts.observed.queues[$0]?.latest?.total ?? 0) > 0
+        }
+        add(.unknown, into: deadLetterTargets)
+        guard facts.observed.broker?.isRabbitMQ == true else { return traffic }
         var vhostsByProtocol: (mqtt: Set<String>, stream: Set<String>) = ([], [])
         for connection in facts.observed.connections.values {
             guard let vhost = connection.info.vhost else { continue }
@@ -59,27 +61,28 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
                 guard parts.count > 1 else { continue }
                 let (queues, isExact) =
                     parts[0] == "queues"
-                    ? reached(from: "", key: parts[1], in: vhost)
-                    : reached(from: parts[1], key: parts.dropFirst(2).first, in: vhost)
+                    ? routedQueues(from: "", key: parts[1], in: vhost)
+                    : routedQueues(from: parts[1], key: parts.dropFirst(2).first, in: vhost)
                 add(isExact ? rate(of: link, facts) : .unknown, into: queues)
             }
         }
         for vhost in vhostsByProtocol.mqtt {
-            add(.unknown, into: reached(from: "amq.topic", key: nil, in: vhost).queues)
+            add(.unknown, into: routedQueues(from: "amq.topic", key: nil, in: vhost).queues)
         }
         for shovel in facts.observed.shovels.values.map(\.forwarder) where shovel.destinationProtocol == "local" {
             add(.unknown, into: facts.targets(of: shovel) ?? [])
         }
         for (id, record) in facts.observed.queues.records {
             if record.type == .stream, vhostsByProtocol.stream.contains(id.vhost) {
-                found[id] = UncountedTraffic(incoming: .unknown, outgoing: .unknown)
-            } else if let others = record.consumers?.count(where: { !$0.isCounted }), others > 0 {
+                traffic[id] = UncountedTraffic(incoming: .unknown, outgoing: .unknown)
+            } else if let uncountedConsumers = record.consumers?.count(where: { !$0.isCounted }), uncountedConsumers > 0
+            {
                 let rates = (facts.consumingLinks[id] ?? []).map { rate(of: $0.history, facts) }
-                found[id, default: UncountedTraffic()].outgoing =
-                    rates.count == others ? rates.reduce(nil, +) : .unknown
+                traffic[id, default: UncountedTraffic()].outgoing =
+                    rates.count == uncountedConsumers ? rates.reduce(nil, +) : .unknown
             }
         }
-        return found
+        return traffic
     }
 
     private static func rate(of link: Timeline<Link>, _ facts: Facts) -> Rate {

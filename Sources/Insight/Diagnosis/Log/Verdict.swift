@@ -22,9 +22,9 @@ package struct Verdict: Sendable {
         package var problemsOfSubject: [Problem] { problems.filter { $0.subject == problem.subject } }
         /// The remedies of the cause, followed by those of its effects on the same object.
         package var remedies: [Remedy] {
-            var seen: Set<String> = []
+            var seenTexts: Set<String> = []
             return problemsOfSubject.flatMap(\.cause.remedies).filter {
-                seen.insert($0.text).inserted
+                seenTexts.insert($0.text).inserted
             }
         }
         /// The highest severity among the cause and its effects.
@@ -32,7 +32,8 @@ package struct Verdict: Sendable {
 
         /// A problem of the cluster comes before all others, because it may be their cause.
         package func isWorse(than other: Line) -> Bool {
-            (problem.kind.isOfCluster ? 1 : 0, severity) > (other.problem.kind.isOfCluster ? 1 : 0, other.severity)
+            if problem.kind.isOfCluster != other.problem.kind.isOfCluster { return problem.kind.isOfCluster }
+            return severity > other.severity
         }
     }
 
@@ -48,19 +49,19 @@ package struct Verdict: Sendable {
     /// - Parameter vhost: Nil for all. The problems of the broker and its nodes concern every virtual host.
     package init(_ log: ProblemLog = ProblemLog(), vhost: String? = nil, isMuted: (Problem) -> Bool = { _ in false }) {
         let problems = log.open.filter { problem in vhost.map(problem.concerns) ?? true }
-        let marked = problems.map { (problem: $0, isMuted: isMuted($0)) }
-        let lines = Self.lines(marked.filter { !$0.isMuted }.map(\.problem))
+        let entries = problems.map { (problem: $0, isMuted: isMuted($0)) }
+        let lines = Self.lines(entries.filter { !$0.isMuted }.map(\.problem))
         alarms = lines.filter { $0.severity > .info }
         notes = lines.filter { $0.severity == .info }
-        muted = Self.lines(marked.filter(\.isMuted).map(\.problem))
+        muted = Self.lines(entries.filter(\.isMuted).map(\.problem))
         notChecked = vhost.map { name in log.notChecked.compactMap { $0.narrowed(to: name) } } ?? log.notChecked
     }
 
     /// Groups problems under their causes. A problem whose cause is not in the list gets its own line.
     private static func lines(_ problems: [Problem]) -> [Line] {
         let keys = Set(problems.map(\.key))
-        let effects = Dictionary(grouping: problems) { $0.parent.flatMap { keys.contains($0) ? $0 : nil } }
-        let lines = (effects[nil] ?? []).map { Line(problem: $0, effects: effects[$0.key] ?? []) }
+        let problemsByParent = Dictionary(grouping: problems) { $0.parent.flatMap { keys.contains($0) ? $0 : nil } }
+        let lines = (problemsByParent[nil] ?? []).map { Line(problem: $0, effects: problemsByParent[$0.key] ?? []) }
         return lines.sorted { $0.isWorse(than: $1) }
     }
 }

@@ -35,11 +35,11 @@ package struct Headroom: Sendable {
     /// Nil for a queue without a limit. New messages are assumed to have the average size of the ready ones.
     package init?(_ rules: QueueRules, ready: Int, keptBack: Int, readyBytes: Int?) {
         var rooms: [(limit: QueueLimit, messages: Double)] = []
-        if let most = rules.maxLength {
-            rooms.append((.messages(most), Double(most) - Double(ready) - Double(keptBack)))
+        if let maximum = rules.maxLength {
+            rooms.append((.messages(maximum), Double(maximum) - Double(ready) - Double(keptBack)))
         }
-        if let most = rules.maxBytes, let readyBytes, readyBytes > 0 {
-            rooms.append((.bytes(most), Double(ready) * (Double(most) / Double(readyBytes) - 1)))
+        if let maximum = rules.maxBytes, let readyBytes, readyBytes > 0 {
+            rooms.append((.bytes(maximum), Double(ready) * (Double(maximum) / Double(readyBytes) - 1)))
         }
         guard let nearest = rooms.min(by: { $0.messages < $1.messages }) else { return nil }
         limit = nearest.limit

@@ -74,11 +74,13 @@ package enum DetailRequest: Hashable, Sendable, Codable {
 
     static func all(_ facts: Facts) -> [DetailRequest] {
         let suspects = facts.suspects.sorted { ($0.rank, $0.id) < ($1.rank, $1.id) }
-        let first = suspects.prefix { $0.rank < .doubtful }
-        let later = suspects.dropFirst(first.count)
-        let due = facts.clientQuestions.filter { $0.dueAt <= facts.now }.sorted { $0.dueAt < $1.dueAt }
-        let clients = due.filter(\.isUrgent) + due.filter { !$0.isUrgent }.prefix(maxFollowedClients)
-        return first.map { .queue($0.id) } + clients.map(\.request) + later.map { .queue($0.id) }
+        let prioritySuspects = suspects.prefix { $0.rank < .doubtful }
+        let otherSuspects = suspects.dropFirst(prioritySuspects.count)
+        let dueQuestions = facts.clientQuestions.filter { $0.dueAt <= facts.now }.sorted { $0.dueAt < $1.dueAt }
+        let clientQuestions =
+            dueQuestions.filter(\.isUrgent) + dueQuestions.filter { !$0.isUrgent }.prefix(maxFollowedClients)
+        return prioritySuspects.map { .queue($0.id) } + clientQuestions.map(\.request)
+            + otherSuspects.map { .queue($0.id) }
     }
 
     static func aboutClients(_ facts: Facts) -> [ClientQuestion] {
@@ -91,23 +93,26 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         let observed = facts.observed
         let canScreen = observed.readAt[.settings] != nil && observed.overview?.statisticsDisabled != true
         let keepsSamples = observed.broker?.isRabbitMQ == true && facts.hasCounters
-        guard observed.isScreened ? canScreen : keepsSamples else { return owners(facts) }
-        let ranked = observed.queues.records.compactMap { id, record -> Suspect? in
+        let canRankQueues = observed.isScreened ? canScreen : keepsSamples
+        guard canRankQueues else { return owners(facts) }
+        let rankedSuspects = observed.queues.records.compactMap { id, record -> Suspect? in
             guard record.type != .stream else { return nil }
             let rank = observed.isScreened ? rank(screened: id, record, facts) : rank(record, facts)
             return rank.map { Suspect(id: id, rank: $0, isFirst: record.askedAt == nil) }
         }
-        return (ranked + workQueuesOfHeldTasks(facts) + owners(facts)).uniqued(on: \.id)
+        return (rankedSuspects + workQueuesOfHeldTasks(facts) + owners(facts)).uniqued(on: \.id)
     }
 
     /// The work queues whose scheduling queues hold tasks. Those tasks may be retries, which only the work queue's
     /// history can show, so the work queue is read even if it is empty.
     private static func workQueuesOfHeldTasks(_ facts: Facts) -> [Suspect] {
-        facts.observed.queues.records.compactMap { id, scheduling in
-            guard scheduling.latest?.total ?? 0 > 0, let name = FrameworkProfile.workQueue(ofSchedulingQueue: id.name)
+        facts.observed.queues.records.compactMap { id, schedulingQueue in
+            guard schedulingQueue.latest?.total ?? 0 > 0,
+                let name = FrameworkProfile.workQueue(ofSchedulingQueue: id.name)
             else { return nil }
             let workID = QueueID(vhost: id.vhost, name: name)
-            guard let work = facts.observed.queues[workID], work.askedAt == nil, work.history.span < facts.periods.trend
+            guard let workQueue = facts.observed.queues[workID], workQueue.askedAt == nil,
+                workQueue.history.span < facts.periods.trend
             else { return nil }
             return Suspect(id: workID, rank: .troubled, isFirst: true)
         }
@@ -116,14 +121,16 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     /// Ranks a queue that is listed with its full statistics; nil if it need not be read. Its past is needed only once,
     /// and only if the local history does not cover that time.
     private static func rank(_ record: QueueRecord, _ facts: Facts) -> Suspect.Rank? {
-        guard !record.hasPast, record.history.span < facts.periods.history, let latest = record.latest,
-            record.firstSeen < (facts.observed.startedAt ?? 0) + facts.patience
-                || record.history.start > record.firstSeen + facts.patience
-        else { return nil }
+        guard !record.hasPast, record.history.span < facts.periods.history, let latest = record.latest else {
+            return nil
+        }
+        let existedAtStartup = record.firstSeen < (facts.observed.startedAt ?? 0) + facts.patience
+        let hasLostHistory = record.history.start > record.firstSeen + facts.patience
+        guard existedAtStartup || hasLostHistory else { return nil }
         if latest.total > 0 { return latest.unacked > 0 ? .holding : .troubled }
         if latest.discarded > 0 || latest.unread > 0 || latest.redelivered > 0 { return .changed }
-        return latest.published > 0 && record.info?.messageStats?.publish?.rate == 0 && !record.isExclusive
-            ? .idle : nil
+        let hasPublishingStopped = latest.published > 0 && record.info?.messageStats?.publish?.rate == 0
+        return hasPublishingStopped && !record.isExclusive ? .idle : nil
     }
 
     /// Ranks a queue of which only the counts are listed; nil if it need not be read. The queue is read when its counts
@@ -134,10 +141,10 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         }
         let entry = screening.entry
         let isTroubled = facts.troubled.contains(.queue(id)) || record.isListedAsDown
-        let lost = entry.delivered.asCount - entry.settled.asCount - latest.unacked
+        let unaccountedDeliveries = entry.delivered.asCount - entry.settled.asCount - latest.unacked
         let hasStopped =
             screening.settledAt.map { (facts.patience...facts.periods.trend).contains(facts.now - $0) } == true
-        guard latest.total > 0 || lost > 0 || isTroubled || hasStopped else { return nil }
+        guard latest.total > 0 || unaccountedDeliveries > 0 || isTroubled || hasStopped else { return nil }
         if let askedAt = record.askedAt {
             // If the broker keeps no samples, only frequent readings can build a history.
             let needsOwnSamples = facts.observed.broker?.isRabbitMQ != true
@@ -159,23 +166,25 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         if latest.unacked > 0, !isSettling { return record.askedAt == nil ? .holding : .doubtful }
         if isTroubled { return .troubled }
         if latest.ready > 0 { return record.askedAt == nil ? .doubtful : .changed }
-        return latest.total > 0 && lost <= 0 ? nil : .idle
+        return latest.total > 0 && unaccountedDeliveries <= 0 ? nil : .idle
     }
 
     /// At most one exclusive queue that is part of a problem, such as a leak. It is read to find its owner, because
     /// only the response for a single queue names the connection.
     private static func owners(_ facts: Facts) -> [Suspect] {
-        facts.troubled.filter { $0.type == .queue }.compactMap { object in
-            let record = facts.observed.queues[object.id]
-            return record?.isExclusive == true && record?.askedAt == nil
-                ? Suspect(id: object.id, rank: .idle, isFirst: true) : nil
-        }.min { $0.id < $1.id }.map { [$0] } ?? []
+        let unreadExclusiveQueues = facts.troubled.filter { object in
+            guard object.type == .queue, let record = facts.observed.queues[object.id] else { return false }
+            return record.isExclusive && record.askedAt == nil
+        }
+        guard let id = unreadExclusiveQueues.map(\.id).min() else { return [] }
+        return [Suspect(id: id, rank: .idle, isFirst: true)]
     }
 
     /// The past of a channel is read once, if a rule would otherwise have to watch it for a long time.
     private static func channels(_ facts: Facts) -> [DetailRequest] {
-        let inDoubt = stalledChannels(facts) + Hoard.channelsInDoubt(facts) + facts.silences.flatMap(\.channelsInDoubt)
-        return Set(inDoubt).filter { name in
+        let channelsInDoubt =
+            stalledChannels(facts) + Hoard.channelsInDoubt(facts) + facts.silences.flatMap(\.channelsInDoubt)
+        return Set(channelsInDoubt).filter { name in
             guard let channel = facts.observed.channels[name] else { return false }
             return !channel.hasPast && channel.history.span < facts.periods.long
         }.sorted().map(DetailRequest.channelPast)
@@ -188,7 +197,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
             guard !channel.hasPast, history.span < facts.periods.long else { return nil }
             let looksStalled =
                 if history.span == 0 {
-                    history.last?.unacked ?? 0 > 0 && channel.info.messageStats?.ack?.rate ?? 0 == 0
+                    (history.last?.unacked ?? 0) > 0 && (channel.info.messageStats?.ack?.rate ?? 0) == 0
                 } else {
                     history.stalledFor >= max(history.span, facts.lag / 3)
                 }
@@ -205,9 +214,10 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     }
 
     private static func vhosts(_ facts: Facts) -> [DetailRequest] {
-        facts.observed.vhosts.values.filter { !$0.hasPast && $0.history.last?.unroutable ?? 0 > 0 }.map(\.info.name)
-            .sorted()
-            .map(DetailRequest.vhostPast)
+        let vhostsWithLosses = facts.observed.vhosts.values.filter {
+            !$0.hasPast && ($0.history.last?.unroutable ?? 0) > 0
+        }
+        return vhostsWithLosses.map(\.info.name).sorted().map(DetailRequest.vhostPast)
     }
 
     /// The past of each node is read once. Its write-ahead log is read while the node is short of memory or disk space.
@@ -227,18 +237,17 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     /// read more often.
     private static func users(_ facts: Facts) -> [ClientQuestion] {
         let observed = facts.observed
-        guard
-            observed.overview?.connectionsCreated?.rate ?? 0 > 0
-                || observed.connectionsCreated.change(over: facts.periods.recent) > 1
-        else { return [] }
+        let brokerReportsOpenings = (observed.overview?.connectionsCreated?.rate ?? 0) > 0
+        let recentOpenings = observed.connectionsCreated.change(over: facts.periods.recent)
+        guard brokerReportsOpenings || recentOpenings > 1 else { return [] }
         let users = Set(observed.connections.values.compactMap(\.info.user?.exact)).union(observed.turnover.keys)
         return users.sorted().map { user in
             let request = DetailRequest.userConnections(user.wrappedValue)
             guard let turnover = observed.turnover[user] else { return ClientQuestion(request: request) }
             let isActive =
                 turnover.hasNewcomer || facts.now - (turnover.visits.last?.seenAt ?? -.infinity) < facts.patience
-            let isAccused = facts.isOpen(.connectionChurn, BrokerObject(.user, user.wrappedValue))
-            let isUndecided = !isAccused && turnover.looks.count < (isActive ? decisiveLooks : minLooks)
+            let hasChurnProblem = facts.isOpen(.connectionChurn, BrokerObject(.user, user.wrappedValue))
+            let isUndecided = !hasChurnProblem && turnover.looks.count < (isActive ? decisiveLooks : minLooks)
             let pause = isActive || isUndecided ? lookSpacing : facts.periods.recent
             return ClientQuestion(request: request, isUrgent: isUndecided, dueAt: turnover.lookedAt + pause)
         }

@@ -66,16 +66,16 @@ struct NodeRecord: Sendable {
 extension Timeline<Int> {
     /// Inserts the broker's own samples before the locally observed values. `levels` is ordered newest first.
     fileprivate mutating func prepend(levels: [Int], at now: Seconds) {
-        let seen = rows
+        let localRows = rows
         let step = Seconds(KeptCounters.step)
         // The samples from before the node's start are 0.
-        let sinceStart = levels.prefix(KeptCounters.span / KeptCounters.step + 1).prefix { $0 > 0 }
+        let levelsSinceStart = levels.prefix(KeptCounters.span / KeptCounters.step + 1).prefix { $0 > 0 }
         self = Timeline()
-        for (index, level) in sinceStart.enumerated().reversed() {
+        for (index, level) in levelsSinceStart.enumerated().reversed() {
             let time = now - step * Seconds(index + 1)
-            if time < seen.first?.time ?? now { append(Optional(level).asCount, at: time) }
+            if time < localRows.first?.time ?? now { append(Optional(level).asCount, at: time) }
         }
-        for row in seen {
+        for row in localRows {
             append(row.value, at: row.time)
             extend(to: row.until)
         }

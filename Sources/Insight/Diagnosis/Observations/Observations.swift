@@ -1,7 +1,7 @@
 import WarrenManagementModel
 import WarrenTopology
 
-/// All that was read from a broker, with its history. It draws no conclusions.
+/// Everything that has been read from a broker, with its history. It draws no conclusions.
 struct Observations: Sendable {
     /// An object as it was last listed, with its figures over time.
     struct Tracked<Info: Sendable>: Sendable {
@@ -127,38 +127,10 @@ struct Observations: Sendable {
             record(list, at: now)
             noteConnections()
         case .limits(let vhosts, let users): limits = (vhosts, users)
-        case .shovels(let list):
-            Self.replace(&shovels, by: list, key: \.id, new: { ShovelRecord(info: $0, forwarder: Forwarder($0)) }) {
-                $0.info = $1
-                $0.forwarder = Forwarder($1)
-                $0.forwarded.append($1.forwarded.asCount, at: now)
-                $0.ran.append($1.state == "running" || $1.state == "flow", at: now)
-            }
-        case .federationLinks(let list):
-            Self.replace(
-                &federationLinks, by: list, key: { [$0.vhost, $0.upstream, $0.type, $0.resource] },
-                new: { ($0, Timeline()) }
-            ) {
-                $0.info = $1
-                $0.ran.append($1.status == "running", at: now)
-            }
-        case .streamReaders(let list):
-            // Of a connection's readers of one stream, the one that is furthest behind counts.
-            let readers = list.filter { $0.active != false }.sorted { $0.lag ?? 0 > $1.lag ?? 0 }
-            Self.replace(
-                &streamReaders, by: readers, key: { [$0.queue.vhost, $0.queue.name, $0.connection?.name ?? ""] },
-                new: { ($0, Timeline(), Timeline()) }
-            ) {
-                $0.info = $1
-                $0.offset.append($1.offset, at: now)
-                $0.lag.append($1.lag.asCount, at: now)
-            }
-        case .streamPublishers(let list):
-            Self.replace(
-                &streamPublishers, by: list.filter { $0.reference?.isEmpty == false },
-                key: { [$0.queue.vhost, $0.queue.name, $0.connection?.name ?? "", $0.reference ?? ""] },
-                new: { ($0, Timeline()) }
-            ) { $0.confirmed.append($1.confirmed.asCount, at: now) }
+        case .shovels(let list): record(shovels: list, at: now)
+        case .federationLinks(let list): record(federationLinks: list, at: now)
+        case .streamReaders(let list): record(streamReaders: list, at: now)
+        case .streamPublishers(let list): record(streamPublishers: list, at: now)
         case .queue(let queue, let past): queues.record(queue.id, alone: queue, past: past, at: now)
         case .channelPast(let name, let past): record(past, ofChannel: name, at: now)
         case .vhostPast(let name, let past):
@@ -173,20 +145,67 @@ struct Observations: Sendable {
             Self.replace(&connection.links, by: links, key: \.id, new: { _ in Timeline() }) { $0.append($1, at: now) }
             connection.askedAt = now
             connections[name] = connection
-        case .unanswered(let request):
-            switch request {
-            case .queue(let id): queues.record(id, alone: nil, past: nil, at: now)
-            case .channelPast(let name): channels[name]?.hasPast = true
-            case .vhostPast(let name): vhosts[name.exact]?.hasPast = true
-            case .nodePast(let name): resources[name]?.hasPast = true
-            case .writeAheadLog(let name):
-                resources[name]?.writeAheadLog = nil
-                resources[name]?.logAskedAt = now
-            case .userConnections(let user): turnover[user.exact, default: Turnover()].record([], at: now)
-            case .channelCount(let name): connections[name]?.isCountRefused = true
-            case .links(let name): connections[name]?.askedAt = now
-            }
+        case .unanswered(let request): record(unanswered: request, at: now)
         }
+    }
+
+    /// Records an unanswered request as done, so that it is not repeated at once.
+    private mutating func record(unanswered request: DetailRequest, at now: Seconds) {
+        switch request {
+        case .queue(let id): queues.record(id, alone: nil, past: nil, at: now)
+        case .channelPast(let name): channels[name]?.hasPast = true
+        case .vhostPast(let name): vhosts[name.exact]?.hasPast = true
+        case .nodePast(let name): resources[name]?.hasPast = true
+        case .writeAheadLog(let name):
+            resources[name]?.writeAheadLog = nil
+            resources[name]?.logAskedAt = now
+        case .userConnections(let user): turnover[user.exact, default: Turnover()].record([], at: now)
+        case .channelCount(let name): connections[name]?.isCountRefused = true
+        case .links(let name): connections[name]?.askedAt = now
+        }
+    }
+
+    private mutating func record(shovels list: [ShovelInfo], at now: Seconds) {
+        Self.replace(
+            &shovels, by: list, key: \.id, new: { ShovelRecord(info: $0, forwarder: Forwarder($0)) },
+            update: { shovel, info in
+                shovel.info = info
+                shovel.forwarder = Forwarder(info)
+                shovel.forwarded.append(info.forwarded.asCount, at: now)
+                shovel.ran.append(info.state == "running" || info.state == "flow", at: now)
+            })
+    }
+
+    private mutating func record(federationLinks list: [FederationLink], at now: Seconds) {
+        Self.replace(
+            &federationLinks, by: list, key: { [$0.vhost, $0.upstream, $0.type, $0.resource] },
+            new: { ($0, Timeline()) },
+            update: { link, info in
+                link.info = info
+                link.ran.append(info.status == "running", at: now)
+            })
+    }
+
+    private mutating func record(streamReaders list: [StreamReader], at now: Seconds) {
+        // If a connection has several readers of one stream, only the one that is furthest behind is recorded.
+        let slowestFirst = list.filter { $0.active != false }.sorted { ($0.lag ?? 0) > ($1.lag ?? 0) }
+        Self.replace(
+            &streamReaders, by: slowestFirst, key: { [$0.queue.vhost, $0.queue.name, $0.connection?.name ?? ""] },
+            new: { ($0, Timeline(), Timeline()) },
+            update: { reader, info in
+                reader.info = info
+                reader.offset.append(info.offset, at: now)
+                reader.lag.append(info.lag.asCount, at: now)
+            })
+    }
+
+    private mutating func record(streamPublishers list: [StreamPublisher], at now: Seconds) {
+        let namedPublishers = list.filter { $0.reference?.isEmpty == false }
+        Self.replace(
+            &streamPublishers, by: namedPublishers,
+            key: { [$0.queue.vhost, $0.queue.name, $0.connection?.name ?? "", $0.reference ?? ""] },
+            new: { ($0, Timeline()) },
+            update: { publisher, info in publisher.confirmed.append(info.confirmed.asCount, at: now) })
     }
 
     var isScreened: Bool { queues.isScreened }
@@ -196,7 +215,8 @@ struct Observations: Sendable {
 
     /// Whether the first answer for a list is still expected.
     func isAwaited(_ source: Source) -> Bool {
-        guard source != .settings || isScreened else { return false }
+        // The settings are a separate list only while the queues are screened.
+        if source == .settings, !isScreened { return false }
         return readAt[source] == nil && !isStale(source)
     }
 
@@ -212,18 +232,18 @@ struct Observations: Sendable {
         _ table: inout [Key: Value], by list: [Item], key: (Item) -> Key, new: (Item) -> Value,
         update: (inout Value, Item) -> Void
     ) {
-        var listed = Set<Key>(minimumCapacity: list.count)
+        var listedKeys = Set<Key>(minimumCapacity: list.count)
         for item in list {
             let key = key(item)
-            if listed.insert(key).inserted { update(&table[key, default: new(item)], item) }
+            if listedKeys.insert(key).inserted { update(&table[key, default: new(item)], item) }
         }
-        guard table.count > listed.count else { return }
-        for key in table.keys.filter({ !listed.contains($0) }) { table[key] = nil }
+        guard table.count > listedKeys.count else { return }
+        for key in table.keys.filter({ !listedKeys.contains($0) }) { table[key] = nil }
     }
 
     private mutating func record(_ list: [NodeReport], at now: Seconds) {
-        func away(_ nodes: [NodeReport]) -> Set<String> { Set(nodes.filter(\.state.isAway).map(\.name)) }
-        if away(list) != away(nodes) { nodesChangedAt = now }
+        func unavailableNames(_ nodes: [NodeReport]) -> Set<String> { Set(nodes.filter(\.state.isAway).map(\.name)) }
+        if unavailableNames(list) != unavailableNames(nodes) { nodesChangedAt = now }
         nodes = list
         if list.contains(where: { $0.alarms != nil }) { alarmed = [] }
     }
@@ -240,9 +260,10 @@ struct Observations: Sendable {
         // A queue that is declared again may be missing from the lists for a while.
         lostBindings = lostBindings.filter { queues[$0.key] != nil || now - $0.value.at < Timeline<Int>.maxGap }
         guard list != bindings else { return }
-        let bound = Set(list.filter { $0.destinationType == .queue }.map(\.destinationID))
-        lostBindings = lostBindings.filter { !bound.contains($0.key) }
-        for binding in bindings where binding.destinationType == .queue && !bound.contains(binding.destinationID) {
+        let boundQueues = Set(list.filter { $0.destinationType == .queue }.map(\.destinationID))
+        lostBindings = lostBindings.filter { !boundQueues.contains($0.key) }
+        for binding in bindings where binding.destinationType == .queue && !boundQueues.contains(binding.destinationID)
+        {
             lostBindings[binding.destinationID] = (binding, now)
         }
         bindings = list
@@ -275,17 +296,17 @@ struct Observations: Sendable {
     private mutating func record(_ list: [ChannelInfo], at now: Seconds) {
         // Warren's own broker has no statistics for a virtual host, so those of its channels are added up.
         var gains: [ExactName: (published: Int, dropped: Int, returned: Int)] = [:]
-        let isFirst = channels.isEmpty
+        let isFirstReading = channels.isEmpty
         Self.replace(&channels, by: list, key: \.name, new: { Tracked(info: $0) }) { channel, info in
             var sample = StatsSample(info.messageStats)
             sample.unacked = info.messagesUnacknowledged.asCount
             if let vhost = info.vhost?.exact {
-                let old = channel.history.last ?? (isFirst ? sample : StatsSample(nil))
+                let previousSample = channel.history.last ?? (isFirstReading ? sample : StatsSample(nil))
                 let sum = gains[vhost] ?? (0, 0, 0)
                 gains[vhost] = (
-                    sum.published + max(0, sample.published - old.published),
-                    sum.dropped + max(0, sample.dropped - old.dropped),
-                    sum.returned + max(0, sample.returned - old.returned)
+                    sum.published + max(0, sample.published - previousSample.published),
+                    sum.dropped + max(0, sample.dropped - previousSample.dropped),
+                    sum.returned + max(0, sample.returned - previousSample.returned)
                 )
             }
             channel.info = info
@@ -300,16 +321,23 @@ struct Observations: Sendable {
             sum.returned += gain.returned
             vhosts.values[index].history.record(sum, at: now)
         }
-        let waiting = list.filter { $0.confirm == true && $0.messagesUnconfirmed ?? 0 > 0 }
-        Self.replace(&unconfirmed, by: waiting, key: \.name, new: { _ in Timeline() }) { waits, _ in
+        recordPublisherStates(of: list, at: now)
+    }
+
+    /// Tracks the channels that wait for confirms, are in flow control, or have an open transaction.
+    private mutating func recordPublisherStates(of list: [ChannelInfo], at now: Seconds) {
+        let waitingChannels = list.filter { $0.confirm == true && $0.messagesUnconfirmed ?? 0 > 0 }
+        Self.replace(&unconfirmed, by: waitingChannels, key: \.name, new: { _ in Timeline() }) { waits, _ in
             waits.append(true, at: now)
         }
-        let slowed = list.filter { $0.state == "flow" || inFlow[$0.name]?.last == true }
-        Self.replace(&inFlow, by: slowed, key: \.name, new: { _ in Timeline() }) {
+        let slowedChannels = list.filter { $0.state == "flow" || inFlow[$0.name]?.last == true }
+        Self.replace(&inFlow, by: slowedChannels, key: \.name, new: { _ in Timeline() }) {
             $0.append($1.state == "flow", at: now)
         }
-        let open = list.map { (name: $0.name, count: $0.messagesUncommitted.asCount + $0.acksUncommitted.asCount) }
-        Self.replace(&uncommitted, by: open.filter { $0.count > 0 }, key: \.name, new: { _ in Timeline() }) {
+        let transactions = list.map {
+            (name: $0.name, count: $0.messagesUncommitted.asCount + $0.acksUncommitted.asCount)
+        }
+        Self.replace(&uncommitted, by: transactions.filter { $0.count > 0 }, key: \.name, new: { _ in Timeline() }) {
             $0.append($1.count, at: now)
         }
     }
@@ -340,13 +368,13 @@ struct Observations: Sendable {
         }
         let byUser = Dictionary(grouping: list, by: \.user?.exact)
         turnover = turnover.filter { now - $0.value.lookedAt < Timeline<Int>.maxGap || byUser[$0.key] != nil }
-        for case (let user?, let own) in byUser {
+        for case (let user?, let userConnections) in byUser {
             // RabbitMQ's list misses short-lived connections, so each user's connections are requested separately. Here
             // the list only supplies client names.
             if broker?.isRabbitMQ == true {
-                turnover[user]?.learnNames(own)
+                turnover[user]?.learnNames(userConnections)
             } else {
-                turnover[user, default: Turnover()].record(own, at: now)
+                turnover[user, default: Turnover()].record(userConnections, at: now)
             }
         }
     }

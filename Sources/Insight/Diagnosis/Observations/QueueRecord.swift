@@ -95,9 +95,9 @@ struct QueueRecord: Sendable {
         readAt = now
         owner = queue.owner?.name ?? owner
         if let sample = StatsSample(queue) { history.record(sample, at: now) }
-        if let levels = queue.messagesByPriority?.filter({ $0.value > 0 }) {
-            let lower = levels.sorted { Int($0.key) ?? 0 < Int($1.key) ?? 0 }.dropLast()
-            outranked.append(lower.reduce(0) { $0 + Optional($1.value).asCount }, at: now)
+        if let countsByPriority = queue.messagesByPriority?.filter({ $0.value > 0 }) {
+            let lowerPriorities = countsByPriority.sorted { Int($0.key) ?? 0 < Int($1.key) ?? 0 }.dropLast()
+            outranked.append(lowerPriorities.reduce(0) { $0 + Optional($1.value).asCount }, at: now)
         }
         if history.start == now { hasPast = false }
         record(consumerCount: queue.consumers, at: now)
@@ -117,9 +117,13 @@ struct QueueRecord: Sendable {
     }
 
     mutating func record(_ entry: QueueCounts.Entry, at now: Seconds) {
-        let old = screening
-        screening = Screening(entry: entry, changedAt: old?.entry == entry ? old?.changedAt ?? now : now)
-        screening?.settledAt = old != nil && old?.entry.settled != entry.settled ? now : old?.settledAt
+        var updated = Screening(entry: entry, changedAt: now)
+        if let previous = screening {
+            if previous.entry == entry { updated.changedAt = previous.changedAt }
+            updated.settledAt = previous.entry.settled == entry.settled ? previous.settledAt : now
+        }
+        screening = updated
+        // If nothing has changed since the queue was last read, the last sample of its history still holds.
         if let readAt, let screening, screening.changedAt <= readAt, !mayChangeUnseen { history.extend(to: now) }
         type = type ?? entry.type
         record(consumerCount: entry.consumers, at: now)
@@ -136,8 +140,9 @@ struct QueueRecord: Sendable {
 
     mutating func record(_ listed: [ConsumerInfo], at now: Seconds) {
         func identity(_ consumer: ConsumerInfo) -> [String?] { [consumer.channelDetails?.name, consumer.consumerTag] }
-        let known = consumers.map { Set($0.map(identity)) }
-        arrivals.append((arrivals.last ?? 0) + listed.count { known?.contains(identity($0)) == false }, at: now)
+        let previousIdentities = consumers.map { Set($0.map(identity)) }
+        let newcomerCount = listed.count { previousIdentities?.contains(identity($0)) == false }
+        arrivals.append((arrivals.last ?? 0) + newcomerCount, at: now)
         consumers = listed
         hadApplication = hadApplication || listed.contains { !$0.consumerTag.hasPrefix("warren.") }
         if !listed.allSatisfy(\.isCounted) { uncountedAt = now }

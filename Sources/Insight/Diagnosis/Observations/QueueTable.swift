@@ -57,8 +57,8 @@ struct QueueTable: Sendable {
         definitions = [:]
         let hasSameQueues = list.count == records.count && list.allSatisfy { records[$0.id] != nil }
         if !hasSameQueues {
-            let listed = Set(list.map(\.id))
-            records = records.filter { listed.contains($0.key) }
+            let listedIDs = Set(list.map(\.id))
+            records = records.filter { listedIDs.contains($0.key) }
         }
         for queue in list {
             if records[queue.id] == nil { records[queue.id] = newRecord(of: queue.id, firstSeen: now) }
@@ -73,17 +73,17 @@ struct QueueTable: Sendable {
         let hasSameQueues = isUnchanged || entries.elementsEqual(counts) { $0.id == $1.id }
         var newcomers: [QueueID] = []
         for (index, entry) in (isUnchanged ? [] : entries).enumerated() {
-            guard let previous = hasSameQueues ? index : places[entry.id]?.index else {
+            guard let previousIndex = hasSameQueues ? index : places[entry.id]?.index else {
                 newcomers.append(entry.id)
                 continue
             }
-            if counts[previous] != entry { keepRecord(of: entry.id) }
+            if counts[previousIndex] != entry { keepRecord(of: entry.id) }
         }
         if !hasSameQueues {
-            let listed = entries.enumerated().map { index, entry in
+            let newPlaces = entries.enumerated().map { index, entry in
                 (entry.id, Place(index: index, firstSeen: places[entry.id]?.firstSeen ?? now))
             }
-            places = Dictionary(listed) { first, _ in first }
+            places = Dictionary(newPlaces) { first, _ in first }
             records = records.filter { places[$0.key] != nil }
         }
         counts = entries
@@ -99,11 +99,11 @@ struct QueueTable: Sendable {
     /// Records the settings of all queues.
     mutating func record(_ list: [QueueOutline], policies: PolicyIndex) {
         guard list != outlines else { return }
-        let changed = list.filter { outline(of: $0.id) != $0 }.map(\.id)
+        let changedIDs = list.filter { outline(of: $0.id) != $0 }.map(\.id)
         outlines = list
         outlinePlaces = Dictionary(zip(list.lazy.map(\.id), list.indices)) { first, _ in first }
         definitions = definitions.filter { outlinePlaces[$0.key] != nil }
-        applySettings(to: changed, policies)
+        applySettings(to: changedIDs, policies)
     }
 
     mutating func record(_ policies: PolicyIndex) {
@@ -114,9 +114,9 @@ struct QueueTable: Sendable {
     mutating func record(_ list: [ConsumerInfo], at now: Seconds) {
         consumers = Dictionary(grouping: list, by: \.queue)
         for index in records.values.indices {
-            let listed = consumers[records.keys[index]]
-            if listed != nil || records.values[index].consumers != nil {
-                records.values[index].record(listed ?? [], at: now)
+            let queueConsumers = consumers[records.keys[index]]
+            if queueConsumers != nil || records.values[index].consumers != nil {
+                records.values[index].record(queueConsumers ?? [], at: now)
             }
         }
         for id in list.filter({ !$0.isCounted }).compactMap(\.queue) { keepRecord(of: id) }
@@ -130,8 +130,8 @@ struct QueueTable: Sendable {
 
     mutating func noteConnections(_ connection: (ConsumerInfo) -> ConnectionInfo?) {
         for index in records.values.indices {
-            if let found = records.values[index].consumers?.compactMap(connection).first {
-                records.values[index].lastConnection = (found.user, found.timeout)
+            if let firstConnection = records.values[index].consumers?.compactMap(connection).first {
+                records.values[index].lastConnection = (firstConnection.user, firstConnection.timeout)
             }
         }
     }
@@ -160,9 +160,9 @@ struct QueueTable: Sendable {
                 guard let pattern = NamePattern(id.name) else { continue }
                 members[ObjectID(vhost: id.vhost, name: pattern.text), default: []].append(id)
             }
-            let previous = exchange(&families, with: [:])
+            let previousFamilies = exchange(&families, with: [:])
             for (name, ids) in members where ids.count > 1 {
-                families[name] = Family(members: ids.sorted(), sizes: previous[name]?.sizes ?? Timeline())
+                families[name] = Family(members: ids.sorted(), sizes: previousFamilies[name]?.sizes ?? Timeline())
             }
         }
         for index in families.values.indices {

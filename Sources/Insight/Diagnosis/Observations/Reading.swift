@@ -151,8 +151,8 @@ package struct NodeReport: Hashable, Sendable, Codable {
         cluster.nodes.map { node in
             var report = NodeReport(
                 listed.first { $0.name == node.name } ?? NodeInfo(name: node.name), state: node.state)
-            let cut = cluster.cutLinks.filter { $0.between.first == node.name }.compactMap(\.between.last)
-            report.unreachable = (report.unreachable + cut).distinctNames
+            let cutOffPeers = cluster.cutLinks.filter { $0.between.first == node.name }.compactMap(\.between.last)
+            report.unreachable = (report.unreachable + cutOffPeers).distinctNames
             if areDated, let since = node.since {
                 report.since = since / 1_000
                 report.isSinceExact = node.notBefore.map { since - $0 < exactnessMilliseconds }

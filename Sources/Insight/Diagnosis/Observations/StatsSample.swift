@@ -108,12 +108,13 @@ extension Timeline<StatsSample> {
 
     /// Puts the broker's own samples before those that were seen here.
     mutating func prepend(_ past: KeptCounters, at now: Seconds, adjust: (inout StatsSample) -> Void = { _ in }) {
-        let seen = rows
+        let localRows = rows
         let step = Seconds(KeptCounters.step)
         let count = Swift.min(past.figures.values.map(\.count).max() ?? 0, KeptCounters.span / KeptCounters.step + 1)
         // The first local sample may be staler than its time suggests. Stop well before it, because a fresher broker
         // sample placed before it would make the counters seem to fall.
-        let cutoff = seen.first.map { $0.time < now ? $0.time - Self.maxListedAge * step : now } ?? now
+        let firstLocalTime = localRows.first?.time ?? now
+        let cutoff = firstLocalTime < now ? firstLocalTime - Self.maxListedAge * step : now
         self = Timeline()
         for index in (0..<count).reversed() {
             // The newest sample is between 0 and one step old.
@@ -123,7 +124,7 @@ extension Timeline<StatsSample> {
             adjust(&sample)
             record(sample, at: time)
         }
-        for row in seen {
+        for row in localRows {
             record(row.value, at: row.time)
             extend(to: row.until)
         }

@@ -28,16 +28,18 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
     mutating func append(_ value: Value, at now: Seconds) {
         guard now >= end || rows.isEmpty else { return }
         if now - end > Self.maxGap { rows = [] }
-        if last == value { return rows[rows.count - 1].until = now }
+        if last == value {
+            rows[rows.count - 1].until = now
+            return
+        }
         rows.append(Row(time: now, until: now, value: value))
         guard rows.count > Self.maxRows else { return }
         // Thin out the rows, keeping recent ones densely and old ones sparsely.
-        var previous = -Seconds.infinity
+        var lastKeptTime = -Seconds.infinity
         rows = rows.filter { row in
-            guard now - row.until < Self.maxAge, row.until - previous >= (now - row.until) * Self.resolution else {
-                return false
-            }
-            previous = row.until
+            let age = now - row.until
+            guard age < Self.maxAge, row.until - lastKeptTime >= age * Self.resolution else { return false }
+            lastKeptTime = row.until
             return true
         }
     }
@@ -76,7 +78,9 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
 
     /// For how long a condition has held without a break; 0 if it does not hold now.
     func duration(while condition: (Value) -> Bool) -> Seconds {
-        rows.reversed().prefix { condition($0.value) }.last.map { end - $0.time } ?? 0
+        let matchingRows = rows.reversed().prefix { condition($0.value) }
+        guard let oldestRow = matchingRows.last else { return 0 }
+        return end - oldestRow.time
     }
 
     /// For how long the value has been the same.
@@ -85,10 +89,13 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
     /// How long the value usually stays the same while a condition holds, judging by the pauses that have ended. The
     /// longest pause is ignored as a one-off incident, unless pauses fill most of the time.
     func usualPause(while condition: (Value) -> Bool = { _ in true }) -> Seconds {
-        let pauses = rows.dropLast().filter { condition($0.value) }.map { $0.until - $0.time }.sorted(by: >)
+        let endedRows = rows.dropLast().filter { condition($0.value) }
+        let pauses = endedRows.map { $0.until - $0.time }.sorted(by: >)
         guard let longest = pauses.first else { return 0 }
         let elapsed = (rows.last?.time ?? 0) - (rows.first { condition($0.value) }?.time ?? 0)
-        return pauses.reduce(0, +) > elapsed / 2 ? longest : pauses.dropFirst().first ?? 0
+        let isMostlyPaused = pauses.reduce(0, +) > elapsed / 2
+        let secondLongest = pauses.dropFirst().first ?? 0
+        return isMostlyPaused ? longest : secondLongest
     }
 }
 
@@ -136,12 +143,13 @@ extension Timeline<Int> {
     /// By how much a level has grown over the last `window` seconds; nil unless it has grown throughout and has not
     /// come down again. A burst that is worked off does not count.
     func growth(over window: Seconds) -> Int? {
-        guard let parts = thirds(over: window),
-            parts.allSatisfy({ $0 * Self.growthParts > change(over: window) && $0 > 0 }),
-            let early = values(from: window, to: window * 2 / 3).max(), let late = values(from: window / 3).min(),
-            late > early
+        guard let changeByThird = thirds(over: window) else { return nil }
+        let totalGrowth = change(over: window)
+        guard changeByThird.allSatisfy({ $0 * Self.growthParts > totalGrowth && $0 > 0 }),
+            let peakOfFirstThird = values(from: window, to: window * 2 / 3).max(),
+            let troughOfLastThird = values(from: window / 3).min()
         else { return nil }
-        return change(over: window)
+        return troughOfLastThird > peakOfFirstThird ? totalGrowth : nil
     }
 
     /// The total growth, if the value has risen several times and each rise was a significant part of it; otherwise
@@ -167,7 +175,8 @@ extension Timeline<Int> {
 
     /// For how long it has been rising without a pause longer than `gap`.
     func risingFor(gap: Seconds) -> Seconds {
-        end - (rows.dropLast().last { $0.until - $0.time > gap }?.until ?? start)
+        let lastLongPause = rows.dropLast().last { $0.until - $0.time > gap }
+        return end - (lastLongPause?.until ?? start)
     }
 
     /// For how long a counter has been rising without a break. A pause counts as a break if it is longer than `minGap`,

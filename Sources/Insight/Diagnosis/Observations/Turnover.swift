@@ -28,12 +28,13 @@ struct Turnover: Sendable {
     var hasNewcomer: Bool { open.values.contains { $0.seenAt == lookedAt } }
 
     mutating func record(_ connections: [ConnectionInfo], at now: Seconds) {
-        let before = open
-        let isFirst = now - lookedAt > Timeline<Int>.maxGap
-        open = Dictionary(connections.map { ($0.name, before[$0.name] ?? ($0.vhost, isFirst ? nil : now)) }) { $1 }
-        for (name, gone) in before where open[name] == nil {
-            guard let seenAt = gone.seenAt, lookedAt - seenAt < Self.maxStay else { continue }
-            visits.append(Visit(connection: name, vhost: gone.vhost, seenAt: seenAt))
+        let previouslyOpen = open
+        let isFirstLook = now - lookedAt > Timeline<Int>.maxGap
+        let firstSeenAt: Seconds? = isFirstLook ? nil : now
+        open = Dictionary(connections.map { ($0.name, previouslyOpen[$0.name] ?? ($0.vhost, firstSeenAt)) }) { $1 }
+        for (name, closedConnection) in previouslyOpen where open[name] == nil {
+            guard let seenAt = closedConnection.seenAt, lookedAt - seenAt < Self.maxStay else { continue }
+            visits.append(Visit(connection: name, vhost: closedConnection.vhost, seenAt: seenAt))
             clientName = names[name] ?? clientName
         }
         learnNames(connections)

@@ -12,18 +12,18 @@ struct FederationDown: ProblemRule {
     let error: String?
 
     static func find(in facts: Facts) -> [Detection] {
-        let down = facts.observed.federationLinks.values.filter { $0.ran.duration { !$0 } >= facts.lag }
-        return Dictionary(grouping: down) { BrokerObject(.upstream, $0.info.upstream, in: $0.info.vhost) }.map {
+        let downLinks = facts.observed.federationLinks.values.filter { $0.ran.duration { !$0 } >= facts.lag }
+        return Dictionary(grouping: downLinks) { BrokerObject(.upstream, $0.info.upstream, in: $0.info.vhost) }.map {
             upstream, links in
-            let sorted = links.map(\.info).sorted { $0.resource < $1.resource }
-            let earlier = facts.problem(kind, of: upstream)?.cause as? Self
-            return Self(resources: sorted.map(\.resource), error: sorted.compactMap(\.error).first ?? earlier?.error)
-                .detection(
-                    .warning, upstream,
-                    with: sorted.map {
-                        BrokerObject($0.type == "queue" ? .queue : .exchange, $0.resource, in: $0.vhost)
-                    },
-                    lasted: links.map { $0.ran.duration { !$0 } }.max() ?? 0)
+            let sortedLinks = links.map(\.info).sorted { $0.resource < $1.resource }
+            let earlierCause = facts.problem(kind, of: upstream)?.cause as? Self
+            let error = sortedLinks.compactMap(\.error).first ?? earlierCause?.error
+            let objects = sortedLinks.map {
+                BrokerObject($0.type == "queue" ? .queue : .exchange, $0.resource, in: $0.vhost)
+            }
+            let longestDowntime = links.map { link in link.ran.duration { isRunning in !isRunning } }.max() ?? 0
+            return Self(resources: sortedLinks.map(\.resource), error: error)
+                .detection(.warning, upstream, with: objects, lasted: longestDowntime)
         }
     }
 

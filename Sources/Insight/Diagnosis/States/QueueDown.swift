@@ -11,9 +11,10 @@ struct QueueDown: ProblemRule {
     let nodes: [String]
 
     static func find(in facts: Facts) -> [Detection] {
-        let down = Set(facts.observed.nodes.filter(\.state.isAway).map(\.name))
+        let downNodes = Set(facts.observed.nodes.filter(\.state.isAway).map(\.name))
         // A request that was delayed can show queues as down after their node has come back.
-        let backAt = facts.observed.nodes.filter { $0.state == .running }.compactMap(\.since).max() ?? -.infinity
+        let lastNodeReturn =
+            facts.observed.nodes.filter { $0.state == .running }.compactMap(\.since).max() ?? -.infinity
         let states = facts.observed.nodes.map(\.state)
         // After a freeze, a node answers the pending request while it still believes that the other nodes are gone. It
         // then wrongly reports its queues as being in a minority.
@@ -21,12 +22,12 @@ struct QueueDown: ProblemRule {
         let isPartitioned = states.contains(.minority) || states.contains(.cutOff)
         let mayHaveThawed = mayBeFrozen && !isPartitioned
         return facts.observed.queues.records.values.compactMap { record in
-            guard let queue = record.info, !queue.isServing,
-                !down.isEmpty || record.readAt ?? 0 > backAt + facts.lag || facts.isOpen(kind, .queue(queue.id))
-            else { return nil }
+            guard let queue = record.info, !queue.isServing else { return nil }
+            let wasReadAfterRecovery = (record.readAt ?? 0) > lastNodeReturn + facts.lag
+            guard !downNodes.isEmpty || wasReadAfterRecovery || facts.isOpen(kind, .queue(queue.id)) else { return nil }
             let nodes = queue.members ?? queue.node.map { [$0] } ?? []
             // The state is plausible if at least half of the queue's nodes are known to be down.
-            let isExplained = nodes.count(where: down.contains) * 2 >= nodes.count
+            let isExplained = nodes.count(where: downNodes.contains) * 2 >= nodes.count
             // Distrust the first readings too. The console may have started just after a freeze, while the node's
             // statistics were still out of date.
             let isFirstImpression = (record.readAt ?? record.firstSeen) - record.firstSeen < facts.lag
@@ -34,7 +35,7 @@ struct QueueDown: ProblemRule {
             if isDoubtful, mayHaveThawed || isFirstImpression { return nil }
             return Self(state: queue.state ?? "", nodes: nodes)
                 .detection(
-                    .critical, .queue(queue.id), with: nodes.filter(down.contains).map { BrokerObject(.node, $0) },
+                    .critical, .queue(queue.id), with: nodes.filter(downNodes.contains).map { BrokerObject(.node, $0) },
                     lasted: 0)
         }
     }

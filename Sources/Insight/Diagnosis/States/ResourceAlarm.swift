@@ -30,13 +30,16 @@ struct ResourceAlarm: ProblemRule {
     }
 
     var summary: String { "\(resources.listed) alarm: all publishers are blocked" }
+    /// A second alarm always counts as worse, so it ends a mute.
     var size: Double { resources.count > 1 ? .greatestFiniteMagnitude : 0 }
 
     var evidence: [String] {
         guard !blocked.isEmpty else { return ["The node reports the alarm."] }
-        let named = blocked.distinctNames.prefix(Self.maxNamedClients).joined(separator: ", ")
+        let clientNames = blocked.distinctNames.prefix(Self.maxNamedClients).joined(separator: ", ")
         let rest = blocked.distinctNames.count > Self.maxNamedClients ? " and others" : ""
-        return ["The node reports the alarm.", "It blocks \(blocked.count.counting("connection")): \(named)\(rest)."]
+        return [
+            "The node reports the alarm.", "It blocks \(blocked.count.counting("connection")): \(clientNames)\(rest).",
+        ]
     }
 
     var outlook: String? {

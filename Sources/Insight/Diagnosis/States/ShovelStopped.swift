@@ -20,16 +20,16 @@ struct ShovelStopped: ProblemRule {
         facts.observed.shovels.values.compactMap { record in
             let shovel = record.info
             // A shovel that cannot connect is started again and again, so all states but "running" count as one.
-            let stopped = record.ran.duration { !$0 }
-            guard stopped >= facts.lag, shovel.state != "paused" else { return nil }
+            let stoppedFor = record.ran.duration { !$0 }
+            guard stoppedFor >= facts.lag, shovel.state != "paused" else { return nil }
             let subject = record.forwarder.object
             let ends = [record.forwarder.source, record.forwarder.destination].compactMap { $0 }
             let queues = ends.filter { $0.isLocal && $0.isQueue }.map(\.id)
-            let earlier = facts.problem(kind, of: subject)?.cause as? Self
-            return Self(state: shovel.state, reason: shovel.reason ?? earlier?.reason, pending: shovel.pending)
+            let earlierCause = facts.problem(kind, of: subject)?.cause as? Self
+            return Self(state: shovel.state, reason: shovel.reason ?? earlierCause?.reason, pending: shovel.pending)
                 .detection(
                     .warning, subject, with: queues.filter { facts.observed.queues[$0] != nil }.map(BrokerObject.queue),
-                    lasted: stopped)
+                    lasted: stoppedFor)
         }
     }
 

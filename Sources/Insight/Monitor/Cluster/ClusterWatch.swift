@@ -90,9 +90,9 @@ struct ClusterWatch: Sendable {
 
     /// The time at which the pending list of nodes, or the first overview, becomes so late that a node may be silent.
     func lateTime(_ contact: Contact, _ scheduler: Scheduler) -> Duration? {
-        let awaited = scheduler[contact.isConnected ? .nodes : .capabilities]
-        guard mayAskNodes, awaited.isInFlight else { return nil }
-        return awaited.sentAt.map { $0 + NodeWatch.lateAfter + scheduler.link.roundTrip }
+        let slot = scheduler[contact.isConnected ? .nodes : .capabilities]
+        guard mayAskNodes, slot.isInFlight else { return nil }
+        return slot.sentAt.map { $0 + NodeWatch.lateAfter + scheduler.link.roundTrip }
     }
 
     /// Takes the precautions that the cluster needs, switches to a better endpoint, and chooses the questions to single
@@ -106,8 +106,9 @@ struct ClusterWatch: Sendable {
         guard mayAskNodes else { return plan }
         let isLate = lateTime(contact, scheduler).map { $0 <= now } == true
         // While a node is silent, the first overview does not arrive, so other requests must identify that node.
-        let isUnknown = isLate && contact.broker == nil
-        let isFirstLook = hasOverview ? false : isUnknown || contact.isAssuming
+        let isFirstAnswerLate = isLate && contact.broker == nil
+        let isStartupStalled = isFirstAnswerLate || contact.isAssuming
+        let isFirstLook = !hasOverview && isStartupStalled
         observer.isAsked = isFirstLook || asksNodes(contact)
 
         guard observer.isAsked else { return plan }
@@ -121,9 +122,9 @@ struct ClusterWatch: Sendable {
             leaderless: queues.filter { $0.leader == nil }.map(\.id), endpoint: contact.endpoint, isListLate: isLate,
             isFirstLook: isFirstLook, needsIdentity: isFirstLook && identity == nil, roundTrip: scheduler.link.roundTrip
         )
-        let (questions, next) = nodeWatch.plan(situation, at: now)
+        let (questions, wakeTime) = nodeWatch.plan(situation, at: now)
         plan.questions = questions
-        plan.wakeAt = next
+        plan.wakeAt = wakeTime
         return plan
     }
 
@@ -133,24 +134,24 @@ struct ClusterWatch: Sendable {
         let cluster = observer.cluster
         if cluster.hasHangingLists { recountUntil = now + Self.recountTime }
         let areListsUseless = cluster.hasHangingLists || cluster.isDivided
-        let old = precautions
+        let previousPrecautions = precautions
         precautions = Precautions(
             holdsLists: contact.broker != nil && areListsUseless, recounts: now < recountUntil,
             hasLeaders: hasReplicatedQueues && nodeWatch.getsMembers)
-        let better = nodeWatch.betterEndpoint(than: contact.endpoint, cluster)
-        guard precautions != old || better != nil else { return false }
-        let isReleased = old.holdsLists && !precautions.holdsLists
-        if precautions.holdsLists, !old.holdsLists { heldSince = now }
-        if isReleased { suspectUntil = max(suspectUntil, now + (now - heldSince) * Self.cacheFactor) }
-        if isReleased, contact.isAssuming { contact.turn(to: contact.endpoint) }
-        if let better { contact.turn(to: better) }
+        let betterEndpoint = nodeWatch.betterEndpoint(than: contact.endpoint, cluster)
+        guard precautions != previousPrecautions || betterEndpoint != nil else { return false }
+        let areListsResumed = previousPrecautions.holdsLists && !precautions.holdsLists
+        if precautions.holdsLists, !previousPrecautions.holdsLists { heldSince = now }
+        if areListsResumed { suspectUntil = max(suspectUntil, now + (now - heldSince) * Self.cacheFactor) }
+        if areListsResumed, contact.isAssuming { contact.turn(to: contact.endpoint) }
+        if let betterEndpoint { contact.turn(to: betterEndpoint) }
         // Reuse the known capabilities. A request for them would hang too, and they are the same on all nodes of a
         // cluster.
         if precautions.holdsLists, !contact.isConnected, let broker = contact.broker {
             contact.connect(to: broker)
             return true
         }
-        return isReleased || better != nil
+        return areListsResumed || betterEndpoint != nil
     }
 
     /// Copies its conclusions into the state.
@@ -173,7 +174,7 @@ struct ClusterWatch: Sendable {
     }
 
     /// Handles a switch to another endpoint, usually another node of the same cluster because the last one died. The
-    /// log built from polls is kept, because it shows the beginning of that failure. A timeline that the broker
+    /// log built from polls is kept, because it shows how that failure started. A timeline that the broker
     /// recorded is dropped, because the new endpoint sends it again, with a clock that may differ.
     mutating func leaveEndpoint(_ state: inout MonitorState) {
         timelineAskedAt = nil
@@ -207,13 +208,13 @@ struct ClusterWatch: Sendable {
     /// Updates the watch list and the known leaders from queues that were read in full.
     mutating func see(_ page: Page<QueueInfo>, askedAt: Duration, _ contact: Contact, _ state: MonitorState) {
         // Ignore a page that may come from a stray node, which has left the cluster and so lists no queues.
-        guard !observer.cluster.isDivided, !page.items.isEmpty || observer.cluster.nodes.allSatisfy(\.isServing) else {
-            return
-        }
+        let mayBeFromStrayNode = page.items.isEmpty && !observer.cluster.nodes.allSatisfy(\.isServing)
+        guard !observer.cluster.isDivided, !mayBeFromStrayNode else { return }
         watchList.offer(page, state.listedQueues)
         watchAffectedQueues(state)
         // Do not take leaders from a node without a majority, because it lists the other nodes' queues as down.
-        guard nodeWatch.node(at: contact.endpoint).flatMap({ observer.cluster[$0] })?.isAway != true else { return }
+        let answeringNode = nodeWatch.node(at: contact.endpoint).flatMap { observer.cluster[$0] }
+        guard answeringNode?.isAway != true else { return }
         let ids = Set(watched)
         observer.record(
             page.items.filter { ids.contains($0.id) }.map { QueueLeadership($0) }, from: askedAt.inMilliseconds)
@@ -257,14 +258,14 @@ struct ClusterWatch: Sendable {
         case .faults(let faults):
             state.faults.store(faults, at: now)
             state.clusterLog.merge(faults)
-        case .timeline(let timeline, let asked):
+        case .timeline(let timeline, let requestedQueues):
             timelineAskedAt = askedAt
             state.timeline.store(timeline, at: now)
-            keep(timeline, watching: asked, &state)
-        case .leadership(let seen, let queues):
-            state.leadership.store(seen, at: now)
+            keep(timeline, watching: requestedQueues, &state)
+        case .leadership(let leaderships, let queues):
+            state.leadership.store(leaderships, at: now)
             state.leadershipRequestedFor = queues
-            observer.record(seen, from: askedAt.inMilliseconds)
+            observer.record(leaderships, from: askedAt.inMilliseconds)
         default: break
         }
     }
@@ -283,14 +284,16 @@ struct ClusterWatch: Sendable {
                 record(.heartbeat(heartbeat), by: node, during: askedAt...now, &state)
             }
         case .nodes(let nodes):
-            let missed = nodes.filter { $0.running == false }.map(\.name)
+            let missedNodes = nodes.filter { $0.running == false }.map(\.name)
             record(
-                NodeSignal.Answer(nodes), by: node(at: question.endpoint, missing: missed), during: askedAt...now,
+                NodeSignal.Answer(nodes), by: node(at: question.endpoint, missing: missedNodes), during: askedAt...now,
                 &state)
         case .members(let statuses):
-            let missed = statuses.values.joined().filter { NodeSignal.Reach($0).isMiss }.map(\.node)
-            let asked = node(at: question.endpoint, missing: missed)
-            record(NodeSignal.Answer(Array(statuses.values), by: asked), by: asked, during: askedAt...now, &state)
+            let missedNodes = statuses.values.joined().filter { NodeSignal.Reach($0).isMiss }.map(\.node)
+            let answeringNode = node(at: question.endpoint, missing: missedNodes)
+            record(
+                NodeSignal.Answer(Array(statuses.values), by: answeringNode), by: answeringNode, during: askedAt...now,
+                &state)
             membersReadAt = now
             for id in watched { if let members = statuses[id] { observer.record(members, of: id, from: from) } }
         case .terms(let terms): observer.record(terms: terms, from: from)
@@ -304,14 +307,14 @@ struct ClusterWatch: Sendable {
     private mutating func keep(
         _ nodes: [NodeInfo], askedAt: Duration, _ contact: Contact, _ state: inout MonitorState, at now: Duration
     ) {
-        let known = Set((state.nodes.value ?? []).map(\.name))
-        if !known.isEmpty, !nodes.isEmpty, known.isDisjoint(with: nodes.map(\.name)) {
+        let knownNames = Set((state.nodes.value ?? []).map(\.name))
+        if !knownNames.isEmpty, !nodes.isEmpty, knownNames.isDisjoint(with: nodes.map(\.name)) {
             // These nodes belong to another cluster.
             forgetCluster(&state)
             advance(to: now, state)
         }
         let answer = NodeSignal.Answer(nodes)
-        let releases = state.releases
+        let previousReleases = state.releases
         let isStray = observer.isStray(answer)
         state.nodes.sampledAt = now
         if !isStray { state.nodes.value = nodes.sorted { $0.name < $1.name } }
@@ -319,32 +322,36 @@ struct ClusterWatch: Sendable {
         guard !isStray else { return }
         // Detect an upgrade from the nodes' versions, because behind a load balancer no lost connection reveals it.
         hasOtherRelease =
-            !releases.isEmpty && !state.releases.isEmpty && releases != state.releases && !precautions.holdsLists
+            !previousReleases.isEmpty && !state.releases.isEmpty && previousReleases != state.releases
+            && !precautions.holdsLists
         state.history.record(nodes: nodes, at: now)
     }
 
-    private mutating func keep(_ timeline: ClusterTimeline, watching asked: [QueueID]?, _ state: inout MonitorState) {
-        let others = timeline.watched
-        if let asked, others.count >= ClusterTimeline.watchedMax, !asked.allSatisfy(others.contains),
-            watchList.adopt(queuesOf: others)
+    private mutating func keep(
+        _ timeline: ClusterTimeline, watching requestedQueues: [QueueID]?, _ state: inout MonitorState
+    ) {
+        let endpointQueues = timeline.watched
+        if let requestedQueues, endpointQueues.count >= ClusterTimeline.watchedMax,
+            !requestedQueues.allSatisfy(endpointQueues.contains),
+            watchList.adopt(queuesOf: endpointQueues)
         {
             // Discard this timeline, because merging it would drop the confirms of queues that stay on the watch list.
             // A timeline for the new watch list is requested at once.
             return followWatchList()
         }
-        let before = state.cluster.nodes
+        let previousNodes = state.cluster.nodes
         state.clusterLog.noteGap(before: timeline)
         state.clusterLog.merge(timeline)
         watchList.learn(state.clusterLog)
-        if state.cluster.nodes != before { watchAffectedQueues(state) }
+        if state.cluster.nodes != previousNodes { watchAffectedQueues(state) }
     }
 
     /// Updates the counts in the existing rows of queues.
     private func keep(depths entries: [QueueCounts.Entry], _ state: inout MonitorState, at now: Duration) {
         guard observer.cluster.hasHangingLists, var page = state.queues.value else { return }
         let counts = Dictionary(entries.filter { $0.ready != nil }.map { ($0.id, $0) }) { $1 }
-        for place in page.items.indices {
-            if let entry = counts[page.items[place].id] { page.items[place].setCounts(from: entry) }
+        for index in page.items.indices {
+            if let entry = counts[page.items[index].id] { page.items[index].setCounts(from: entry) }
         }
         state.queues.value = page
         state.depthsReadAt = now
@@ -366,16 +373,17 @@ struct ClusterWatch: Sendable {
     private mutating func record(
         list: NodeSignal.Answer, during time: ClosedRange<Duration>, _ contact: Contact, _ state: inout MonitorState
     ) {
-        guard case .list(let listed, _, _) = list, !state.recordsTimeline else { return }
-        let recent = time.clamped(to: time.upperBound - Self.maxListTime...time.upperBound)
-        guard mayAskNodes, contact.broker?.product == .rabbitMQ, listed.count > 1 || asksNodes(contact) else {
+        guard case .list(let listedNodes, _, _) = list, !state.recordsTimeline else { return }
+        let recentPart = time.clamped(to: time.upperBound - Self.maxListTime...time.upperBound)
+        guard mayAskNodes, contact.broker?.product == .rabbitMQ, listedNodes.count > 1 || asksNodes(contact) else {
             // This list is the only evidence, so it counts however slow it was.
-            return record(list, by: state.overview.value?.node ?? state.endpoint, during: recent, &state)
+            return record(list, by: state.overview.value?.node ?? state.endpoint, during: recentPart, &state)
         }
-        guard recent == time else { return }
-        record(
-            list, by: node(at: contact.endpoint, missing: listed.filter(\.value.isMiss).map(\.key)), during: time,
-            &state)
+        let wasPrompt = recentPart == time
+        guard wasPrompt else { return }
+        let missedNodes = listedNodes.filter(\.value.isMiss).map(\.key)
+        let answeringNode = node(at: contact.endpoint, missing: missedNodes)
+        record(list, by: answeringNode, during: time, &state)
     }
 
     private mutating func record(
@@ -383,10 +391,10 @@ struct ClusterWatch: Sendable {
     ) {
         let signal = NodeSignal(
             node: node, from: time.lowerBound.inMilliseconds, to: time.upperBound.inMilliseconds, answer: answer)
-        let before = observer.cluster.nodes
+        let previousNodes = observer.cluster.nodes
         state.signals = state.signals.suffix(Self.maxSignals - 1) + [signal]
         observer.record(signal)
-        if observer.cluster.nodes != before { watchAffectedQueues(state) }
+        if observer.cluster.nodes != previousNodes { watchAffectedQueues(state) }
     }
 }
 

@@ -87,6 +87,8 @@ struct NodeWatch: Sendable {
         var askedAt: Duration?
         var isOpen = false
         var notBefore = Duration.zero
+
+        func dueTime(after interval: Duration) -> Duration { max(askedAt.map { $0 + interval } ?? .zero, notBefore) }
     }
 
     /// What is known about the node behind one endpoint.
@@ -130,6 +132,8 @@ struct NodeWatch: Sendable {
     private static let maxQuickQuestions = 4
     /// A single address may be a load balancer until this many answers in a row have named the same node.
     private static let trustAfter = 6
+    /// The time used for a question that has never been asked, so that it sorts before all others.
+    private static let neverAsked = Duration.seconds(-1)
 
     private var sites: [Site]
     private var slots: [Lane: Slot] = [:]
@@ -172,19 +176,19 @@ struct NodeWatch: Sendable {
     /// Records which node answered at an endpoint. If several nodes turn out to share it, returns the node that was
     /// wrongly assumed to be the only one.
     mutating func identify(_ node: String?, at endpoint: Int) -> String? {
-        let known = self.node(at: endpoint)
+        let assumedNode = self.node(at: endpoint)
         if sites[endpoint].node != nil, sites[endpoint].node != node { sites[endpoint].isShared = true }
         sites[endpoint].node = node
         sites[endpoint].answers += 1
-        return sites[endpoint].isShared ? known : nil
+        return sites[endpoint].isShared ? assumedNode : nil
     }
 
     /// The endpoint that the scheduler should use; nil to stay.
     func betterEndpoint(than current: Int, _ cluster: Cluster) -> Int? {
         guard let state = node(at: current).flatMap({ cluster[$0]?.state }), state != .running else { return nil }
         return sites.indices.first { index in
-            node(at: index).map { cluster[$0]?.state == .running && cluster.contacts[$0]?.heartbeat == .answers }
-                == true
+            guard let name = node(at: index) else { return false }
+            return cluster[name]?.state == .running && cluster.contacts[name]?.heartbeat == .answers
         }
     }
 
@@ -222,69 +226,71 @@ struct NodeWatch: Sendable {
         let sinceChange = situation.changedAt.map { now - $0 } ?? Self.longPause
         let pace = sinceChange < Self.shortIntervalTime ? Self.shortInterval : Self.interval
         for question in heartbeats { ask(question, every: pace, &plan) }
-        let responsive = sites.indices.filter { index in
-            node(at: index).flatMap { cluster.contacts[$0]?.heartbeat } ?? .answers == .answers
+        let responsiveEndpoints = sites.indices.filter { index in
+            let heartbeat = node(at: index).flatMap { cluster.contacts[$0]?.heartbeat }
+            return heartbeat == nil || heartbeat == .answers
         }
-        for index in responsive {
-            if situation.needsIdentity {
-                askBesideLate(Question(kind: .identity, endpoint: index), every: Self.interval, &plan)
-            }
-            guard !cluster.hasHangingLists, !cluster.nodes.isEmpty else { continue }
-            let site = sites[index]
-            let isKnown = site.isShared || node(at: index) != nil
-            let interval =
-                if isKnown {
-                    Self.longPause
-                } else if site.node == nil {
-                    Self.unnamedSiteRetry
-                } else {
-                    Self.shortInterval
-                }
-            ask(Question(kind: .site, endpoint: index), every: interval, &plan)
-        }
-        let waiting = slots.filter { [.members, .nodes].contains($0.key.kind) && $0.value.isOpen }.compactMap(
-            \.value.askedAt)
-        let lateAt = waiting.min().map { $0 + Self.lateAfter + situation.roundTrip }
+        for index in responsiveEndpoints { askWhoAnswers(at: index, situation, &plan) }
+        let openSlots = slots.filter { [.members, .nodes].contains($0.key.kind) && $0.value.isOpen }
+        let oldestAskedAt = openSlots.compactMap(\.value.askedAt).min()
+        let lateAt = oldestAskedAt.map { $0 + Self.lateAfter + situation.roundTrip }
         if let lateAt, lateAt > now { plan.wake = min(plan.wake, lateAt) }
         let isLate = situation.isListLate || lateAt.map { $0 <= now } == true
         let isAlert =
             isLate || sinceChange < Self.alertTime || cluster.hasHangingLists || cluster.isDivided
             || !cluster.cutLinks.isEmpty
         let isElecting = sinceChange < Self.alertTime && !situation.leaderless.isEmpty && getsMembers
-        for index in responsive.sorted(by: { askedAt(.members, $0) < askedAt(.members, $1) }) {
+        for index in responsiveEndpoints.sorted(by: { askedAt(.members, $0) < askedAt(.members, $1) }) {
             let queues = nextQueues(situation, at: index, isElecting: isElecting)
-            let covered = Set(queues.flatMap(\.members) + [node(at: index)].compactMap { $0 })
-            let coversAll = getsMembers && !queues.isEmpty && covered.isSuperset(of: cluster.nodes.map(\.name))
-            let calm = coversAll ? Self.calmListInterval.withMembers : Self.calmListInterval.usual
-            askBesideLate(Question(kind: .nodes, endpoint: index), every: isAlert ? pace : calm, &plan)
-            if let last = membersAskedAt, !isAlert, now < last + Self.interval {
-                plan.wake = min(plan.wake, last + Self.interval)
+            let coveredNodes = Set(queues.flatMap(\.members) + [node(at: index)].compactMap { $0 })
+            let coversAll = getsMembers && !queues.isEmpty && coveredNodes.isSuperset(of: cluster.nodes.map(\.name))
+            let calmInterval = coversAll ? Self.calmListInterval.withMembers : Self.calmListInterval.usual
+            askBesideLate(Question(kind: .nodes, endpoint: index), every: isAlert ? pace : calmInterval, &plan)
+            if let lastAskedAt = membersAskedAt, !isAlert, now < lastAskedAt + Self.interval {
+                plan.wake = min(plan.wake, lastAskedAt + Self.interval)
                 continue
             }
-            guard !queues.isEmpty || situation.isFirstLook,
-                askBesideLate(
-                    Question(kind: .members, endpoint: index, queues: queues.map(\.id)),
-                    every: isElecting ? Self.shortInterval : pace,
-                    &plan)
-            else { continue }
+            guard !queues.isEmpty || situation.isFirstLook else { continue }
+            let question = Question(kind: .members, endpoint: index, queues: queues.map(\.id))
+            let wasAsked = askBesideLate(question, every: isElecting ? Self.shortInterval : pace, &plan)
+            guard wasAsked else { continue }
             membersAskedAt = now
             for queue in queues { queuesAskedAt[queue.id] = now }
         }
         queuesAskedAt = queuesAskedAt.filter { id, _ in situation.queues.contains { $0.id == id } }
-        let running = cluster.nodes.filter { $0.state == .running }.map(\.name)
+        let runningNodes = cluster.nodes.filter { $0.state == .running }.map(\.name)
         let mayBeAboutToElect = isLate && !cluster.hasHangingLists
         if !situation.queues.isEmpty, isElecting || mayBeAboutToElect {
             // An election takes a majority, so one of any two running nodes soon knows the new term.
-            for node in running.prefix(2) {
+            for node in runningNodes.prefix(2) {
                 ask(Question(kind: .terms(node: node), endpoint: situation.endpoint), every: Self.shortInterval, &plan)
             }
         }
         if cluster.hasHangingLists {
             ask(
-                Question(kind: .depths, endpoint: situation.endpoint, nodes: running),
+                Question(kind: .depths, endpoint: situation.endpoint, nodes: runningNodes),
                 every: PollingLimits.minRemoteListInterval, &plan)
         }
         return (plan.questions, plan.wake)
+    }
+
+    /// Asks an endpoint for the broker's identity if that is needed, and for the name of the node behind it.
+    private mutating func askWhoAnswers(at endpoint: Int, _ situation: Situation, _ plan: inout Plan) {
+        if situation.needsIdentity {
+            askBesideLate(Question(kind: .identity, endpoint: endpoint), every: Self.interval, &plan)
+        }
+        guard !situation.cluster.hasHangingLists, !situation.cluster.nodes.isEmpty else { return }
+        let site = sites[endpoint]
+        let isKnown = site.isShared || node(at: endpoint) != nil
+        let interval =
+            if isKnown {
+                Self.longPause
+            } else if site.node == nil {
+                Self.unnamedSiteRetry
+            } else {
+                Self.shortInterval
+            }
+        ask(Question(kind: .site, endpoint: endpoint), every: interval, &plan)
     }
 
     private struct Plan {
@@ -298,7 +304,7 @@ struct NodeWatch: Sendable {
         -> Bool
     {
         let slot = slots[Lane(question)] ?? Slot()
-        let due = max(slot.askedAt.map { $0 + interval } ?? .zero, slot.notBefore)
+        let due = slot.dueTime(after: interval)
         if !slot.isOpen, due > plan.now { plan.wake = min(plan.wake, due) }
         guard !slot.isOpen, due <= plan.now else { return false }
         slots[Lane(question)] = Slot(askedAt: plan.now, isOpen: true)
@@ -310,50 +316,57 @@ struct NodeWatch: Sendable {
     @discardableResult
     private mutating func askBesideLate(_ question: Question, every interval: Duration, _ plan: inout Plan) -> Bool {
         guard node(at: question.endpoint) == nil else { return ask(question, every: interval, &plan) }
-        let lanes = (0...(sites.count == 1 ? Self.maxExtra : 1)).map { extra in
+        let extraLaneCount = sites.count == 1 ? Self.maxExtra : 1
+        let lanes = (0...extraLaneCount).map { extra in
             var lane = question
             lane.extra = extra
             return (question: lane, slot: slots[Lane(lane)] ?? Slot())
         }
         // Send the first extra questions quickly, because it takes three answers to identify a silent node. A question
         // for the broker's identity needs only one answer.
-        let waiting = lanes.count(where: \.slot.isOpen)
-        let followsQuickly = waiting < Self.maxQuickQuestions && question.kind != .identity
+        let openCount = lanes.count(where: \.slot.isOpen)
+        let followsQuickly = openCount < Self.maxQuickQuestions && question.kind != .identity
         let pauseBesideLate = followsQuickly ? Self.lateAfter : Self.interval
-        let pause = waiting == 0 ? interval : pauseBesideLate
-        let due = lanes.map { max($0.slot.askedAt.map { $0 + pause } ?? .zero, $0.slot.notBefore) }.max() ?? .zero
-        guard let free = lanes.first(where: { !$0.slot.isOpen }) else { return false }
+        let pause = openCount == 0 ? interval : pauseBesideLate
+        let due = lanes.map { $0.slot.dueTime(after: pause) }.max() ?? .zero
+        guard let freeLane = lanes.first(where: { !$0.slot.isOpen }) else { return false }
         if due > plan.now { plan.wake = min(plan.wake, due) }
-        return due <= plan.now && ask(free.question, every: .zero, &plan)
+        return due <= plan.now && ask(freeLane.question, every: .zero, &plan)
     }
 
     /// One heartbeat for each node that has an address, and for each address whose node is not known.
     private var heartbeats: [Question] {
-        var known: Set<String> = []
-        let own = sites.indices.filter { node(at: $0).map { known.insert($0).inserted } != false }
-        return own.map { Question(kind: .heartbeat(neighbour: nil), endpoint: $0) }
-            + sites.indices.flatMap { index in
-                sites[index].neighbours.filter { known.insert($0).inserted }
-                    .map { Question(kind: .heartbeat(neighbour: $0), endpoint: index) }
+        var coveredNodes: Set<String> = []
+        var questions: [Question] = []
+        for index in sites.indices {
+            if let name = node(at: index), !coveredNodes.insert(name).inserted { continue }
+            questions.append(Question(kind: .heartbeat(neighbour: nil), endpoint: index))
+        }
+        for index in sites.indices {
+            for neighbour in sites[index].neighbours where coveredNodes.insert(neighbour).inserted {
+                questions.append(Question(kind: .heartbeat(neighbour: neighbour), endpoint: index))
             }
+        }
+        return questions
     }
 
     private func askedAt(_ kind: Question.Kind, _ endpoint: Int) -> Duration {
-        slots[Lane(Question(kind: kind, endpoint: endpoint))]?.askedAt ?? .seconds(-1)
+        slots[Lane(Question(kind: kind, endpoint: endpoint))]?.askedAt ?? Self.neverAsked
     }
 
     /// The queues whose members to request next. The first is the one that has waited longest, among those without a
     /// leader during an election. Others are added until every node is covered, except behind a load balancer, where
     /// each answer may come from a different node.
     private func nextQueues(_ situation: Situation, at endpoint: Int, isElecting: Bool) -> [QueueLeadership] {
-        let waiting = situation.queues.sorted {
-            queuesAskedAt[$0.id] ?? .seconds(-1) < queuesAskedAt[$1.id] ?? .seconds(-1)
+        let longestWaitingFirst = situation.queues.sorted {
+            (queuesAskedAt[$0.id] ?? Self.neverAsked) < (queuesAskedAt[$1.id] ?? Self.neverAsked)
         }
-        guard let first = waiting.first(where: { !isElecting || situation.leaderless.contains($0.id) }) else {
+        guard let firstQueue = longestWaitingFirst.first(where: { !isElecting || situation.leaderless.contains($0.id) })
+        else {
             return []
         }
-        guard let observer = node(at: endpoint) else { return [first] }
-        return [first] + waiting.covering(\.members, beside: first.members + [observer])
+        guard let observer = node(at: endpoint) else { return [firstQueue] }
+        return [firstQueue] + longestWaitingFirst.covering(\.members, beside: firstQueue.members + [observer])
     }
 }
 
@@ -363,14 +376,14 @@ extension Array {
     ///
     /// - Parameter covered: The nodes that need no further queue.
     func covering(_ members: (Element) -> [String], beside covered: [String] = []) -> [Element] {
-        var missing = Set(flatMap(members)).subtracting(covered)
-        var chosen: [Element] = []
-        func gain(_ queue: Element) -> Int { members(queue).count(where: missing.contains) }
-        while !missing.isEmpty, let best = self.min(by: { gain($0) > gain($1) }) {
-            chosen.append(best)
-            missing.subtract(members(best))
+        var uncoveredNodes = Set(flatMap(members)).subtracting(covered)
+        var chosenQueues: [Element] = []
+        func gain(_ queue: Element) -> Int { members(queue).count(where: uncoveredNodes.contains) }
+        while !uncoveredNodes.isEmpty, let bestQueue = self.min(by: { gain($0) > gain($1) }) {
+            chosenQueues.append(bestQueue)
+            uncoveredNodes.subtract(members(bestQueue))
         }
-        return chosen
+        return chosenQueues
     }
 }
 

@@ -25,12 +25,13 @@ package struct ReplicaCensus: Sendable {
         let user = try await endpoint.capabilities().user
         let vhosts = try await endpoint.vhosts()
         let queues = try await endpoint.everyQueue(vhost: nil, withStatistics: true)
-        let replicated = queues.filter {
+        let replicatedQueues = queues.filter {
             $0.type == .quorum && $0.members?.count ?? 0 > 1 && $0.members?.contains(node) == true
         }
         var statuses: [QueueLeadership] = []
-        for start in stride(from: 0, to: replicated.count, by: concurrency) {
-            let results = await replicated[start...].prefix(concurrency).mapAtOnce { queue throws(EndpointError) in
+        for start in stride(from: 0, to: replicatedQueues.count, by: concurrency) {
+            let results = await replicatedQueues[start...].prefix(concurrency).mapAtOnce {
+                queue throws(EndpointError) in
                 try await QueueLeadership.ask(endpoint, aboutListed: queue)
             }
             for result in results { statuses.append(try result.get()) }
@@ -45,8 +46,8 @@ package struct ReplicaCensus: Sendable {
         if let user, !user.has(.monitoring) {
             return "user \(user.name) lacks the monitoring tag, and may not see all queues"
         }
-        let closed = vhosts.filter(\.isClosed).map(\.name)
-        return closed.isEmpty ? nil : "the user may not read the queues of vhost \(closed.listed)"
+        let closedVhosts = vhosts.filter(\.isClosed).map(\.name)
+        return closedVhosts.isEmpty ? nil : "the user may not read the queues of vhost \(closedVhosts.listed)"
     }
 }
 
@@ -55,11 +56,12 @@ extension MonitorState {
     package var loadedReplicas: Sample<ReplicaCensus> {
         queues.map { page in
             let isFiltered = listedQueues.vhost != nil || !listedQueues.nameFilter.isEmpty
-            let isPart = !page.isWhole || isFiltered || counted != nil
-            let part = isPart ? "only \(page.items.count.counting("queue")) of this view could be checked" : nil
+            let isPartial = !page.isWhole || isFiltered || counted != nil
+            let partialReason =
+                isPartial ? "only \(page.items.count.counting("queue")) of this view could be checked" : nil
             return ReplicaCensus(
                 queues: page.items, statuses: leadership.value ?? [], unverified: [],
-                omission: part ?? ReplicaCensus.omission(for: capabilities?.user, among: vhosts.value ?? []))
+                omission: partialReason ?? ReplicaCensus.omission(for: capabilities?.user, among: vhosts.value ?? []))
         }
     }
 

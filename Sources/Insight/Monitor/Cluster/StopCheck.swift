@@ -56,15 +56,15 @@ package struct StopCheck: Hashable, Sendable {
         let queues = census.value?.placedQueues ?? []
         // Count a starting node as down, because it may never finish starting.
         let nodes = state.cluster.nodes.map { $0.state == .starting ? ClusterNode(name: $0.name, state: .down) : $0 }
-        let held = queues.filter { $0.members?.contains(node) != false }
-        impact = FaultImpact(of: .node(node, .crash), queues: held, nodes: nodes, links: state.cluster.cutLinks)
+        let hostedQueues = queues.filter { $0.members?.contains(node) != false }
+        impact = FaultImpact(of: .node(node, .crash), queues: hostedQueues, nodes: nodes, links: state.cluster.cutLinks)
         let objections =
             [
                 Self.absence(of: node, state.cluster)
                     ?? Self.lossOfMajority(impact, stopping: node, queues, state.cluster),
                 Self.unsteadiness(beside: node, state.clusterLog), Self.doubt(about: node, census, state),
             ].compactMap { $0 }
-            + Self.unverified(held, census.value) + Self.unavailability(impact)
+            + Self.unverified(hostedQueues, census.value) + Self.unavailability(impact)
         self.objections = Answer.allCases.flatMap { answer in objections.filter { $0.answer == answer } }
     }
 
@@ -73,11 +73,12 @@ package struct StopCheck: Hashable, Sendable {
     package static func lag(of node: String, _ state: MonitorState, census: Sample<ReplicaCensus>) -> [Objection] {
         let nodeState = state.cluster[node]?.state ?? .unknown
         guard nodeState == .running else { return [Objection(answer: .wait, reason: "it is \(nodeState.rawValue)")] }
-        let held = (census.value?.placedQueues ?? []).filter { $0.members?.contains(node) != false }
-        let behind = Self.behind(on: node, held)
+        let hostedQueues = (census.value?.placedQueues ?? []).filter { $0.members?.contains(node) != false }
+        let laggingQueues = Self.behind(on: node, hostedQueues)
         let lag =
-            behind.isEmpty ? nil : Objection(answer: .wait, reason: "its members of \(behind.names) have not caught up")
-        return [lag, gap(in: census, state)].compactMap { $0 } + unverified(held, census.value)
+            laggingQueues.isEmpty
+            ? nil : Objection(answer: .wait, reason: "its members of \(laggingQueues.names) have not caught up")
+        return [lag, gap(in: census, state)].compactMap { $0 } + unverified(hostedQueues, census.value)
     }
 
     // MARK: The nodes
@@ -86,46 +87,46 @@ package struct StopCheck: Hashable, Sendable {
         if cluster.nodes.count == 1, cluster.hasAllNodes {
             return Objection(answer: .no, reason: "it is the only node")
         }
-        guard let found = cluster[node], found.isAway else { return nil }
-        return Objection(answer: found.state == .starting ? .wait : .no, reason: "it is \(found.state.rawValue) now")
+        guard let clusterNode = cluster[node], clusterNode.isAway else { return nil }
+        return Objection(
+            answer: clusterNode.state == .starting ? .wait : .no, reason: "it is \(clusterNode.state.rawValue) now")
     }
 
     private static func lossOfMajority(
         _ impact: FaultImpact, stopping node: String, _ queues: [QueueInfo], _ cluster: Cluster
     ) -> Objection? {
-        let others = cluster.nodes.filter { $0.name != node }
-        let starting = others.first { $0.state == .starting }
+        let otherNodes = cluster.nodes.filter { $0.name != node }
+        let startingNode = otherNodes.first { $0.state == .starting }
         if impact.stopsCluster {
-            guard let starting else { return Objection(answer: .no, reason: "the cluster would lose its majority") }
+            guard let startingNode else { return Objection(answer: .no, reason: "the cluster would lose its majority") }
             return Objection(
-                answer: .wait, reason: "the cluster would have no majority until \(starting.name) is serving")
+                answer: .wait, reason: "the cluster would have no majority until \(startingNode.name) is serving")
         }
-        let stopped = impact.losesMajority + impact.lacksMajority
-        guard !stopped.isEmpty else { return nil }
-        let affected = queues.filter { stopped.contains($0.id) }
-        let reason = "\(stopped.names) would have no majority"
-        guard
-            let returning = starting
-                ?? others.first(where: { $0.state == .running && !behind(on: $0.name, affected).isEmpty })
-        else { return Objection(answer: .no, reason: reason) }
-        return Objection(answer: .wait, reason: "\(reason), until \(returning.name) has caught up")
+        let stoppedIDs = impact.losesMajority + impact.lacksMajority
+        guard !stoppedIDs.isEmpty else { return nil }
+        let affectedQueues = queues.filter { stoppedIDs.contains($0.id) }
+        let reason = "\(stoppedIDs.names) would have no majority"
+        let returningNode =
+            startingNode ?? otherNodes.first { $0.state == .running && !behind(on: $0.name, affectedQueues).isEmpty }
+        guard let returningNode else { return Objection(answer: .no, reason: reason) }
+        return Objection(answer: .wait, reason: "\(reason), until \(returningNode.name) has caught up")
     }
 
     /// Objects if another node was recently frozen or cut off, because that is likely to recur. A single restart does
     /// not count, because it may have been planned.
     private static func unsteadiness(beside node: String, _ log: ClusterLog) -> Objection? {
         for other in log.nodes where other.name != node && other.isServing {
-            let recent = log.periods(ofNode: other.name).filter { log.now - $0.until < memory }
-            let failures = recent.filter { [.silent, .cutOff, .minority, .paused].contains($0.state) }
-            let crashes = recent.filter { [.down, .crashed].contains($0.state) }
-            let counted = failures + crashes.dropFirst()
+            let recentPeriods = log.periods(ofNode: other.name).filter { log.now - $0.until < memory }
+            let failures = recentPeriods.filter { [.silent, .cutOff, .minority, .paused].contains($0.state) }
+            let crashes = recentPeriods.filter { [.down, .crashed].contains($0.state) }
+            let countedPeriods = failures + crashes.dropFirst()
             // One failure may pass through several states, so skip each period that directly continues another one.
-            let count = counted.count { period in !counted.contains { $0.end == period.begin } }
-            guard let last = counted.max(by: { $0.until < $1.until }), let state = last.state,
-                log.now - last.until < probation * Double(count)
+            let failureCount = countedPeriods.count { period in !countedPeriods.contains { $0.end == period.begin } }
+            guard let latestFailure = countedPeriods.max(by: { $0.until < $1.until }), let state = latestFailure.state,
+                log.now - latestFailure.until < probation * Double(failureCount)
             else { continue }
-            let age = Figures.wholeAge(Duration(recorded: log.now - last.until))
-            let history = count > 1 ? " has failed \(count) times, and" : ""
+            let age = Figures.wholeAge(Duration(recorded: log.now - latestFailure.until))
+            let history = failureCount > 1 ? " has failed \(failureCount) times, and" : ""
             return Objection(answer: .wait, reason: "\(other.name)\(history) was \(state.rawValue) only \(age) ago")
         }
         return nil
@@ -175,10 +176,11 @@ package struct StopCheck: Hashable, Sendable {
         if state.status != .live || state.isPaused || isFailing || isBeforeChange || state.time - readAt > maxAge {
             return Objection(answer: .unknown, reason: "the data is out of date", awaitsData: true)
         }
-        let unplaced = value.placedQueues.first {
-            $0.type?.needsMajority == true ? $0.online == nil : $0.type == nil || $0.node == nil
+        let unplacedQueue = value.placedQueues.first { queue in
+            if queue.type?.needsMajority == true { return queue.online == nil }
+            return queue.type == nil || queue.node == nil
         }
-        return unplaced.map {
+        return unplacedQueue.map {
             Objection(answer: .unknown, reason: "the broker does not report where \($0.name) is stored")
         }
     }
@@ -187,13 +189,13 @@ package struct StopCheck: Hashable, Sendable {
 
     /// Objects for the queues whose replicas are not known to have caught up. This includes all replicated streams,
     /// because RabbitMQ lists a stream replica as online while its process runs, even if it has stopped replicating.
-    private static func unverified(_ held: [QueueInfo], _ census: ReplicaCensus?) -> [Objection] {
-        let streams = held.filter { $0.type == .stream && $0.members?.count ?? 0 > 1 }.map(\.id)
-        let groups: [([QueueID], Risk, command: String)] = [
+    private static func unverified(_ hostedQueues: [QueueInfo], _ census: ReplicaCensus?) -> [Objection] {
+        let streams = hostedQueues.filter { $0.type == .stream && $0.members?.count ?? 0 > 1 }.map(\.id)
+        let groups: [(queues: [QueueID], risk: Risk, command: String)] = [
             (streams, .unverifiedStreams, "rabbitmq-streams stream_status"),
             (census?.unverified ?? [], .unverifiedQuorumQueues, "rabbitmq-queues quorum_status"),
         ]
-        return groups.filter { !$0.0.isEmpty }.map { queues, risk, command in
+        return groups.filter { !$0.queues.isEmpty }.map { queues, risk, command in
             let reason =
                 "the API does not show whether the replicas of \(queues.names) have caught up; '\(command)' does"
             return Objection(answer: .unknown, reason: reason, risk: risk)
@@ -202,12 +204,12 @@ package struct StopCheck: Hashable, Sendable {
 
     private static func unavailability(_ impact: FaultImpact) -> [Objection] {
         let durable = impact.unavailable.filter { !impact.transient.contains($0) }
-        let groups: [([QueueID], Risk, fate: String)] = [
+        let groups: [(queues: [QueueID], risk: Risk, fate: String)] = [
             (durable, .unavailableQueues, "would be unavailable until it is back"),
             (impact.transient, .transientQueues, "would be lost (exclusive or not durable)"),
         ]
-        return groups.filter { !$0.0.isEmpty }.map {
-            Objection(answer: .unavailable, reason: "\($0.names) \($2)", risk: $1)
+        return groups.filter { !$0.queues.isEmpty }.map { queues, risk, fate in
+            Objection(answer: .unavailable, reason: "\(queues.names) \(fate)", risk: risk)
         }
     }
 
@@ -224,14 +226,14 @@ extension [QueueID] {
 extension ReplicaCensus {
     /// The queues, with `online` reduced to the members that have caught up.
     fileprivate var placedQueues: [QueueInfo] {
-        let reported = Dictionary(statuses.filter { !$0.replicas.isEmpty }.map { ($0.id, $0) }) { $1 }
+        let statusByQueue = Dictionary(statuses.filter { !$0.replicas.isEmpty }.map { ($0.id, $0) }) { $1 }
         // The queue list shows a member as online whenever its node runs. So if any status shows that a node is behind,
         // assume that the node is also behind for the queues that have no status.
-        let behind = Set(reported.values.flatMap { Set($0.members).subtracting($0.caughtUp) })
-        return queues.map { listed in
-            var queue = listed
-            guard let status = reported[listed.id] else {
-                queue.online?.removeAll(where: behind.contains)
+        let laggingNodes = Set(statusByQueue.values.flatMap { Set($0.members).subtracting($0.caughtUp) })
+        return queues.map { listedQueue in
+            var queue = listedQueue
+            guard let status = statusByQueue[listedQueue.id] else {
+                queue.online?.removeAll(where: laggingNodes.contains)
                 return queue
             }
             queue.leader = status.leader

@@ -64,7 +64,7 @@ struct AftermathWatch: Sendable {
     /// The time of the newest incident, from the earliest time at which it may have begun to when it was detected.
     private var incident: ClosedRange<Seconds>?
     /// The consumers and publishing from before the incident that have not been seen since.
-    private var awaited = Use()
+    private var awaitedUse = Use()
     private var awaitedClients: [String: Int] = [:]
     private var connectionsBefore: Int?
 
@@ -82,12 +82,14 @@ struct AftermathWatch: Sendable {
         case .connections(let list):
             connections.add(at: now) { Self.clients(of: list) }
             guard isDue, connectionsBefore != nil else { return }
-            let present = Self.clients(of: list)
-            awaitedClients = awaitedClients.filter { present[$0.key] ?? 0 < $0.value }
+            let currentClients = Self.clients(of: list)
+            awaitedClients = awaitedClients.filter { name, expectedCount in (currentClients[name] ?? 0) < expectedCount
+            }
             // A client that connected just before the incident is not awaited by name. So leave the result open until
             // the total number of connections has also recovered.
-            let isUndecided =
-                awaitedClients.isEmpty && missingClients != [] && present.values.reduce(0, +) < connectionsBefore ?? 0
+            let hasFewerConnections = currentClients.values.reduce(0, +) < (connectionsBefore ?? 0)
+            let wereAllClientsBack = missingClients == []
+            let isUndecided = awaitedClients.isEmpty && !wereAllClientsBack && hasFewerConnections
             missingClients = isUndecided ? nil : awaitedClients.keys.sorted()
         default: break
         }
@@ -122,20 +124,21 @@ struct AftermathWatch: Sendable {
     /// Starts following a new incident. Anything still missing from an earlier incident continues to be awaited.
     private mutating func begin(_ times: ClosedRange<Seconds>) {
         if incident == nil {
-            awaited = Use()
+            awaitedUse = Use()
             awaitedClients = [:]
         }
         incident = times
-        let before = uses.pair(before: times.lowerBound)
-        if let first = before.first, let last = before.last {
-            awaited.consumers.merge(Self.lasting(first.consumers, last.consumers), uniquingKeysWith: max)
-            awaited.published.formUnion(first.published.intersection(last.published))
-            awaited.mostLed = awaited.mostLed > 0 ? min(awaited.mostLed, last.mostLed) : last.mostLed
+        let earlierUses = uses.pair(before: times.lowerBound)
+        if let first = earlierUses.first, let last = earlierUses.last {
+            awaitedUse.consumers.merge(Self.lasting(first.consumers, last.consumers), uniquingKeysWith: max)
+            awaitedUse.published.formUnion(first.published.intersection(last.published))
+            awaitedUse.mostLed = awaitedUse.mostLed > 0 ? min(awaitedUse.mostLed, last.mostLed) : last.mostLed
         }
-        let clients = connections.pair(before: times.lowerBound)
-        let lasting = clients.first.map { Self.lasting($0, clients.last ?? [:]) }
-        awaitedClients.merge(lasting ?? [:], uniquingKeysWith: max)
-        connectionsBefore = clients.last?.values.reduce(0, +)
+        let earlierClients = connections.pair(before: times.lowerBound)
+        if let first = earlierClients.first, let last = earlierClients.last {
+            awaitedClients.merge(Self.lasting(first, last), uniquingKeysWith: max)
+        }
+        connectionsBefore = earlierClients.last?.values.reduce(0, +)
         missingClients = nil
         queueFindings = []
         leaders = []
@@ -143,26 +146,30 @@ struct AftermathWatch: Sendable {
 
     /// The keys that both readings have, each with the lower of its two counts.
     private static func lasting<Key>(_ first: [Key: Int], _ last: [Key: Int]) -> [Key: Int] {
-        last.reduce(into: [:]) { lasting, each in lasting[each.key] = first[each.key].map { min($0, each.value) } }
+        var commonCounts: [Key: Int] = [:]
+        for (key, lastCount) in last {
+            if let firstCount = first[key] { commonCounts[key] = min(firstCount, lastCount) }
+        }
+        return commonCounts
     }
 
     /// Finds the queues whose consumers or publishers have not returned. Skips a queue that is down or has no
     /// statistics yet, because its figures say nothing about its clients.
     private mutating func compare(_ queues: [QueueInfo]) {
         var missingConsumers: [String] = []
-        var silent: [String] = []
+        var silentQueues: [String] = []
         for queue in queues.sorted(by: { $0.id < $1.id }) where !queue.isDown {
             guard let consumers = queue.consumers else { continue }
-            if consumers >= awaited.consumers[queue.id] ?? 0 { awaited.consumers[queue.id] = nil }
-            if queue.isPublishedTo { awaited.published.remove(queue.id) }
-            if let before = awaited.consumers[queue.id] {
-                missingConsumers.append("\(queue.name) (\(consumers) of \(before))")
+            if consumers >= awaitedUse.consumers[queue.id] ?? 0 { awaitedUse.consumers[queue.id] = nil }
+            if queue.isPublishedTo { awaitedUse.published.remove(queue.id) }
+            if let expectedConsumers = awaitedUse.consumers[queue.id] {
+                missingConsumers.append("\(queue.name) (\(consumers) of \(expectedConsumers))")
             }
-            if awaited.published.contains(queue.id) { silent.append(queue.name) }
+            if awaitedUse.published.contains(queue.id) { silentQueues.append(queue.name) }
         }
         queueFindings =
             (missingConsumers.isEmpty ? [] : ["Consumers are missing on \(missingConsumers.listed)."])
-            + (silent.isEmpty ? [] : ["Publishing to \(silent.listed) has not resumed."])
+            + (silentQueues.isEmpty ? [] : ["Publishing to \(silentQueues.listed) has not resumed."])
         leaders = Self.leaders(of: queues)
     }
 
@@ -170,14 +177,18 @@ struct AftermathWatch: Sendable {
     /// cannot be spread before then.
     private func imbalance(in cluster: Cluster) -> String? {
         let counts = Dictionary(leaders.map { ($0, 1) }, uniquingKeysWith: +)
+        // Of two nodes that lead equally many queues, the one whose name comes first is reported.
+        func leadsFewer(_ left: (key: String, value: Int), _ right: (key: String, value: Int)) -> Bool {
+            left.value == right.value ? left.key > right.key : left.value < right.value
+        }
         guard cluster.nodes.count > 1, cluster.nodes.allSatisfy({ $0.state == .running }),
-            let (node, led) = counts.max(by: { ($0.value, $1.key) < ($1.value, $0.key) })
+            let (node, leaderCount) = counts.max(by: leadsFewer)
         else { return nil }
         let fairShare = (Double(leaders.count) / Double(cluster.nodes.count)).rounded(.up)
-        guard led > awaited.mostLed, led >= Int(fairShare) + Self.excess.queues,
-            Double(led) > fairShare * Self.excess.factor
+        guard leaderCount > awaitedUse.mostLed, leaderCount >= Int(fairShare) + Self.excess.queues,
+            Double(leaderCount) > fairShare * Self.excess.factor
         else { return nil }
-        return "\(node) leads \(led) of \(leaders.count) quorum queues: rebalance the leaders."
+        return "\(node) leads \(leaderCount) of \(leaders.count) quorum queues: rebalance the leaders."
     }
 
     private static func leaders(of queues: [QueueInfo]) -> [String] {
@@ -198,9 +209,12 @@ struct AftermathWatch: Sendable {
     /// The number of connections of each client. A client without a name is identified by its user and host. Warren's
     /// own probe and tail connections are left out, because they open and close regardless of any incident.
     private static func clients(of connections: [ConnectionInfo]) -> [String: Int] {
-        let names = connections.filter {
+        let applicationConnections = connections.filter {
             $0.client.product != "Warren" || $0.client.given?.hasPrefix("warren") == false
-        }.map { $0.client.given ?? "\($0.user ?? "a client") at \($0.peerHost ?? "an unknown host")" }
+        }
+        let names = applicationConnections.map {
+            $0.client.given ?? "\($0.user ?? "a client") at \($0.peerHost ?? "an unknown host")"
+        }
         return Dictionary(names.map { ($0, 1) }, uniquingKeysWith: +)
     }
 }

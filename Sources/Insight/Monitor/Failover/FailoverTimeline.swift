@@ -100,43 +100,43 @@ package struct FailoverTimeline: Hashable, Sendable {
     /// - Parameters:
     ///   - recording: The log.
     ///   - width: The number of cells.
-    ///   - chosen: The incident to show; by default the newest.
+    ///   - chosenIncident: The incident to show; by default the newest.
     ///   - isLive: Shows the last few seconds instead of an incident.
-    ///   - wanted: The queue that the lanes show; by default the log's `defaultFocus`.
+    ///   - wantedQueue: The queue that the lanes show; by default the log's `defaultFocus`.
     ///   - shift: Moves the window later by this many milliseconds, or earlier if negative.
     ///   - showsRepair: Shows the whole course of the incident, and not only its first moment.
     package init(
-        _ recording: ClusterLog, width: Int, incident chosen: Incident? = nil, isLive: Bool = false,
-        focus wanted: QueueID? = nil, shift: Double = 0, showsRepair: Bool = false
+        _ recording: ClusterLog, width: Int, incident chosenIncident: Incident? = nil, isLive: Bool = false,
+        focus wantedQueue: QueueID? = nil, shift: Double = 0, showsRepair: Bool = false
     ) {
         let incidents = recording.incidents
-        let incident = chosen ?? incidents.last
-        let earlier = incidents.last { $0.at < (incident?.at ?? .infinity) }
-        let outages = recording.queues.map { queue in
-            incident.map {
-                queue.outage(
-                    of: $0, now: recording.now, notBefore: earlier.map { $0.at + FailoverWindow.after } ?? -.infinity,
-                    isDemo: recording.clients != nil && !recording.isPolled)
-            } ?? .notMeasured
+        let incident = chosenIncident ?? incidents.last
+        let previousIncident = incidents.last { $0.at < (incident?.at ?? .infinity) }
+        let previousIncidentEnd = previousIncident.map { $0.at + FailoverWindow.after } ?? -.infinity
+        let isDemo = recording.clients != nil && !recording.isPolled
+        let outages = recording.queues.map { queue -> Outage in
+            guard let incident else { return .notMeasured }
+            return queue.outage(of: incident, now: recording.now, notBefore: previousIncidentEnd, isDemo: isDemo)
         }
         var window: FailoverWindow
         if let incident, !isLive {
-            let longest = outages.compactMap { if case .ended(_, let to) = $0 { to - incident.at } else { nil } }.max()
-            let moment = incident.begin...incident.at + max(0, longest ?? Self.leastSpan)
-            let shown = showsRepair ? recording.course(of: incident, atLeast: moment) : moment
+            let longestOutage = outages.compactMap { if case .ended(_, let to) = $0 { to - incident.at } else { nil } }
+                .max()
+            let initialRange = incident.begin...incident.at + max(0, longestOutage ?? Self.leastSpan)
+            let shownRange = showsRepair ? recording.course(of: incident, atLeast: initialRange) : initialRange
             window = FailoverWindow(
-                around: shown.lowerBound, outage: shown.upperBound - shown.lowerBound, count: width,
+                around: shownRange.lowerBound, outage: shownRange.upperBound - shownRange.lowerBound, count: width,
                 precision: recording.precision)
         } else {
             window = FailoverWindow(until: recording.now, count: width, precision: recording.precision)
         }
         window = window.moved(by: (shift / window.cell).rounded() * window.cell)
-        let focused = recording.queues.first { $0.id == wanted } ?? recording.defaultFocus
-        let history = LaneHistory(recording, queue: focused)
+        let focusedQueue = recording.queues.first { $0.id == wantedQueue } ?? recording.defaultFocus
+        let history = LaneHistory(recording, queue: focusedQueue)
         self.window = window
         self.incident = incident
         self.isLive = isLive || incident == nil
-        focus = focused?.id
+        focus = focusedQueue?.id
         clients = recording.clients
         now = recording.now
         precision = recording.precision
@@ -144,8 +144,8 @@ package struct FailoverTimeline: Hashable, Sendable {
         lanes = recording.nodes.map { node in
             NodeLane(
                 node: node.name, state: node.state,
-                phases: (0..<window.count).map { place in
-                    recording.moment(of: place, in: window, since: recording.knownSince())
+                phases: (0..<window.count).map { cell in
+                    recording.moment(of: cell, in: window, since: recording.knownSince())
                         .map { history.phase(of: node.name, at: $0) }
                 },
                 phase: history.phase(of: node.name, at: recording.now))
@@ -154,8 +154,8 @@ package struct FailoverTimeline: Hashable, Sendable {
             QueueLine(queue, outage: outage, window: window, incident: incident, recording)
         }
         let origin = incident?.begin ?? window.origin
-        let first = incident.map { $0.begin - FailoverWindow.before } ?? -.infinity
-        let lines = recording.events.filter { $0.at >= first }.map {
+        let eventsStart = incident.map { $0.begin - FailoverWindow.before } ?? -.infinity
+        let lines = recording.events.filter { $0.at >= eventsStart }.map {
             EventLine(offset: $0.at - origin, subject: $0.subject, text: $0.words, event: $0)
         }
         events = self.isLive ? lines.reversed() : lines
@@ -172,20 +172,20 @@ extension FailoverTimeline.QueueLine {
         type = queue.type
         leader = queue.leader
         isInMinority = queue.isInMinority
-        let spans = recording.periods(of: queue)
+        let leaderlessPeriods = recording.periods(of: queue)
         var outage = outage
         // A short election may fall between two infrequent publishes and leave no gap in the confirms. In that case,
         // take the outage from the broker's own events.
         if outage == .none, !recording.isPolled, let incident,
-            let electionEnd = spans.first(where: {
+            let electionEnd = leaderlessPeriods.first(where: {
                 $0.from >= incident.earliest && $0.from < incident.at + FailoverWindow.after
             })?.end
         {
             outage = .ended(from: incident.at, to: electionEnd.at)
         }
         self.outage = outage
-        confirms = (0..<window.count).map { place in
-            let time = window.time(of: place)
+        confirms = (0..<window.count).map { cell in
+            let time = window.time(of: cell)
             return time >= now ? nil : queue.track?.sum(from: time, to: time + window.cell)
         }
         gap = outage.gap.flatMap { gap in
@@ -193,35 +193,40 @@ extension FailoverTimeline.QueueLine {
             let first = Int(((gap.from - window.start) / window.cell).rounded(.down).clamped) + 1
             let last = Int(
                 (((gap.to ?? now) - window.start) / window.cell).rounded(gap.to == nil ? .up : .down).clamped)
-            let shown = (max(0, first), min(window.count, last))
-            return shown.0 < shown.1 ? shown.0..<shown.1 : nil
+            let startCell = max(0, first)
+            let endCell = min(window.count, last)
+            return startCell < endCell ? startCell..<endCell : nil
         }
         isLeaderUnknown = queue.isLeaderUnknown(at: now)
         // True if the queue has no leader now, but no event shows when it lost the leader.
-        let isLossUndated = queue.leader == nil && !isLeaderUnknown && spans.last.map { $0.end != nil } ?? true
+        let hasOpenPeriod = leaderlessPeriods.last.map { $0.end == nil } ?? false
+        let isLossUndated = queue.leader == nil && !isLeaderUnknown && !hasOpenPeriod
         let knownSince = recording.knownSince(queue) ?? -.infinity
         let unobservedPeriods = recording.unobserved
-        leaderless = (0..<window.count).map { place in
-            guard let time = recording.moment(of: place, in: window, since: recording.knownSince()) else { return nil }
-            let from = window.time(of: place)
-            let to = window.time(of: place) + window.cell
+        leaderless = (0..<window.count).map { cell in
+            guard let time = recording.moment(of: cell, in: window, since: recording.knownSince()) else { return nil }
+            let from = window.time(of: cell)
+            let to = window.time(of: cell) + window.cell
             if unobservedPeriods.contains(where: { $0.from <= time && time <= $0.until }) { return nil }
-            if let span = spans.last(where: { $0.begin.earliest < to && ($0.end?.at ?? now) > from }) {
+            if let period = leaderlessPeriods.last(where: { $0.begin.earliest < to && ($0.end?.at ?? now) > from }) {
                 let slack = FailoverTimeline.pollSlack
-                return span.from - slack < to && from < max(span.from, span.until) + slack ? true : nil
+                let overlapsCertainPart = period.from - slack < to && from < max(period.from, period.until) + slack
+                return overlapsCertainPart ? true : nil
             }
             guard time >= knownSince else { return nil }
-            guard let seen = queue.leaders.last(where: { $0.from <= time }), seen.leader == nil else {
+            guard let lastReport = queue.leaders.last(where: { $0.from <= time }), lastReport.leader == nil else {
                 return isLossUndated
             }
             if recording.isPolled { return isLossUndated ? true : nil }
             if isLossUndated { return true }
             // An event dates the new leader more precisely than the next answer does.
-            let hasNewLeader = spans.contains { span in span.end.map { seen.from < $0.at && $0.at <= time } ?? false }
+            let hasNewLeader = leaderlessPeriods.contains { period in
+                period.end.map { lastReport.from < $0.at && $0.at <= time } ?? false
+            }
             return !hasNewLeader
         }
         wasDown = recording.wasDown(queue, after: incident)
-        if wasDown { downTime = spans.last { $0.state == .down }.map(FailoverTimeline.Span.init) }
+        if wasDown { downTime = leaderlessPeriods.last { $0.state == .down }.map(FailoverTimeline.Span.init) }
         guard let incident else { return }
         if let restart = recording.restart(of: queue, in: incident) {
             downTime = FailoverTimeline.Span(least: 0, most: restart.at - restart.earliest)
@@ -229,7 +234,7 @@ extension FailoverTimeline.QueueLine {
         isPartlyUnobserved =
             incident.cause.kind == .restarted || unobservedPeriods.contains { $0.until > incident.earliest }
         guard queue.track == nil else { return }
-        leaderlessTime = spans.last { $0.from >= incident.earliest }.map(FailoverTimeline.Span.init)
+        leaderlessTime = leaderlessPeriods.last { $0.from >= incident.earliest }.map(FailoverTimeline.Span.init)
     }
 }
 

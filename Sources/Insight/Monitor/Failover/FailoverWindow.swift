@@ -51,18 +51,19 @@ package struct FailoverWindow: Hashable, Sendable {
         let count = max(1, count)
         let spanAfterIncident = max(outage * (1 + Self.leadShare), outage + Self.leastRecovery)
         func cellsBefore(_ cell: Double) -> Int {
-            max(1, min(Int(max(Self.before, outage * Self.leadShare) / cell), Int(Double(count) * Self.shareBefore)))
+            let leadTime = max(Self.before, outage * Self.leadShare)
+            let maxCells = Int(Double(count) * Self.shareBefore)
+            return max(1, min(Int(leadTime / cell), maxCells))
         }
-        cell =
-            Self.zooms.first {
-                $0 >= min(precision, Self.maxPrecision) * Self.finestShare
-                    && $0 * Double(count - cellsBefore($0)) >= spanAfterIncident
-            }
-            ?? Self.zooms[Self.zooms.count - 1]
-        let places = cellsBefore(cell)
+        let minCellWidth = min(precision, Self.maxPrecision) * Self.finestShare
+        let narrowestFit = Self.zooms.first { width in
+            width >= minCellWidth && width * Double(count - cellsBefore(width)) >= spanAfterIncident
+        }
+        cell = narrowestFit ?? Self.zooms[Self.zooms.count - 1]
+        let leadingCells = cellsBefore(cell)
         // Align the cells with the buckets of confirms.
         origin = (incident / ConfirmTrack.width).rounded(.down) * ConfirmTrack.width
-        start = origin - Double(places) * cell
+        start = origin - Double(leadingCells) * cell
         self.count = count
     }
 
@@ -87,13 +88,16 @@ package struct FailoverWindow: Hashable, Sendable {
 extension ClusterLog {
     /// The time whose state a cell shows: the end of the cell, so that a node that goes down within the cell is shown
     /// as down, but not later than now. Nil for a cell in the future or before the first poll.
-    func moment(of place: Int, in window: FailoverWindow, since known: Double?) -> Double? {
+    func moment(of place: Int, in window: FailoverWindow, since firstPoll: Double?) -> Double? {
         let start = window.time(of: place)
         let end = window.time(of: place) + window.cell
         guard start < now else { return nil }
         // A live window ends at the last complete bucket of confirms, just before now. Its last cell should still show
         // the current state.
-        let time = end + ConfirmTrack.width > now ? now : end - 0.001
-        return time < known ?? -.infinity ? nil : time
+        let isLastCell = end + ConfirmTrack.width > now
+        let justBeforeEnd = end - 0.001
+        let time = isLastCell ? now : justBeforeEnd
+        if let firstPoll, time < firstPoll { return nil }
+        return time
     }
 }

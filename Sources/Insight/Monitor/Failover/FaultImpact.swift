@@ -48,9 +48,9 @@ package struct FaultImpact: Hashable, Sendable {
         case .quorum, .stream:
             // A queue's member can be offline although its node is up, such as in maintenance mode or soon after a
             // start.
-            let missing = members.filter { queue.online?.contains($0) == false || before.drained.contains($0) }
-            let before = before.without(missing)
-            let after = after.without(missing)
+            let offlineMembers = members.filter { queue.online?.contains($0) == false || before.drained.contains($0) }
+            let before = before.without(offlineMembers)
+            let after = after.without(offlineMembers)
             guard before.anyReachesMajority(of: members) else { return lacksMajority.append(queue.id) }
             if !after.anyReachesMajority(of: members) {
                 losesMajority.append(queue.id)

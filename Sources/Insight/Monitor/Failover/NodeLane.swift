@@ -48,8 +48,8 @@ struct LaneHistory {
     func phase(of node: String, at time: Double) -> NodeLane.Phase {
         let phase = nodes[node]?.last { $0.from <= time }.map(\.phase) ?? .other
         guard phase == .other, members.contains(node) else { return phase }
-        guard let known = leaders.last(where: { $0.from <= time }) else { return .other }
-        return known.leader == node ? .leader : .follower
+        guard let leadership = leaders.last(where: { $0.from <= time }) else { return .other }
+        return leadership.leader == node ? .leader : .follower
     }
 
     private static func phases(of node: ClusterNode, _ log: ClusterLog) -> [(from: Double, phase: NodeLane.Phase)] {
@@ -68,8 +68,9 @@ struct LaneHistory {
         // If the last phase differs from the node's current state, an event is missing, so append the current phase.
         // The exception is a cut-off node, because an isolated Warren node reports that it is running until it notices.
         let currentPhase = phase(node.state)
-        let last = phases.last?.phase ?? .other
-        if last != currentPhase, last != .cutOff || currentPhase != .other {
+        let lastPhase = phases.last?.phase ?? .other
+        let isUnawareOfCut = lastPhase == .cutOff && currentPhase == .other
+        if lastPhase != currentPhase, !isUnawareOfCut {
             phases.append((phases.isEmpty ? -.infinity : log.now, currentPhase))
         }
         return phases
@@ -99,36 +100,39 @@ struct LaneHistory {
             default: break
             }
         }
-        let seen = queue.leaders.filter { seen in
-            guard let lastChange = changes.last(where: { $0.from <= seen.from }) else {
-                return changes.first.map { $0.from > seen.from } ?? true
+        let extraReports = queue.leaders.filter { report in
+            guard let lastChange = changes.last(where: { $0.from <= report.from }) else {
+                return changes.first.map { $0.from > report.from } ?? true
             }
-            return lastChange.leader != seen.leader
+            return lastChange.leader != report.leader
         }
-        changes += seen.map { ($0.from, $0.leader) }
+        changes += extraReports.map { ($0.from, $0.leader) }
+        // Sort by time, and keep the order of changes that have the same time.
         changes = changes.enumerated().sorted { ($0.element.from, $0.offset) < ($1.element.from, $1.offset) }
             .map(\.element)
-        guard let first = changes.first, recording.knownSince() == nil else { return changes }
+        guard let firstChange = changes.first, recording.knownSince() == nil else { return changes }
         // Work out who led before the first known change. A broker that records its own timeline has events from before
         // the first poll, but none for a queue that was not watched then. So the first known leader of a replicated
         // queue is extended into the past only if there is no sign of an election or of a failed member.
-        guard first.leader != nil else { return [(-.infinity, before(first, queue, recording))] + changes }
+        guard firstChange.leader != nil else {
+            return [(-.infinity, leader(before: firstChange, queue, recording))] + changes
+        }
         let isElected = recording.events.contains {
-            $0.at == first.from && $0.isAbout(queue.id) && $0.kind != .available
+            $0.at == firstChange.from && $0.isAbout(queue.id) && $0.kind != .available
         }
         let hasFailure = recording.events.contains {
-            $0.at <= first.from && queue.members.contains($0.node) && $0.isFailure
+            $0.at <= firstChange.from && queue.members.contains($0.node) && $0.isFailure
         }
         if queue.isReplicated, isElected || hasFailure { return changes }
-        return [(-.infinity, first.leader)] + changes
+        return [(-.infinity, firstChange.leader)] + changes
     }
 
     /// Infers who led the queue before it lost its leader: the member that failed shortly before the loss.
-    private static func before(
-        _ incident: (from: Double, leader: String?), _ queue: ClusterLog.Queue, _ recording: ClusterLog
+    private static func leader(
+        before loss: (from: Double, leader: String?), _ queue: ClusterLog.Queue, _ recording: ClusterLog
     ) -> String? {
         recording.events.last {
-            $0.at <= incident.from && incident.from - $0.at < Incident.consequenceSpan
+            $0.at <= loss.from && loss.from - $0.at < Incident.consequenceSpan
                 && queue.members.contains($0.node) && $0.isFailure
         }?.node
     }

@@ -18,28 +18,31 @@ final class TimelineReader: Sendable {
         guard let endpoint = source as? any TimelineRecording else {
             throw .refused("the timeline", reason: "\(source.address) does not record one")
         }
-        let missed = sinceKept.map { Int($0.components.seconds) + Self.marginSeconds } ?? ClusterTimeline.secondsMax
-        let seconds = min(missed, ClusterTimeline.secondsMax)
+        let missedSeconds =
+            sinceKept.map { Int($0.components.seconds) + Self.marginSeconds } ?? ClusterTimeline.secondsMax
+        let seconds = min(missedSeconds, ClusterTimeline.secondsMax)
         var answer = try await endpoint.timeline(seconds: seconds)
         let previousChoice = lastWanted.withLock { $0 }
         // While the console shows no timeline, or has not chosen queues yet, leave the watch list alone: another
         // console may use the list.
         if let queues, previousChoice != nil || !queues.isEmpty {
-            let watched = answer.watched
+            let currentList = answer.watched
             // Keep another console's queues on the list if they fit. If they do not fit, replace them only when this
             // console's choice has changed, or two consoles would overwrite each other's list at every poll. The
             // console whose queues were replaced then adopts the other's (`WatchList.adopt`).
-            let others = watched.filter { !queues.contains($0) && previousChoice?.contains($0) != true }
-            let list = (queues + others).prefix(ClusterTimeline.watchedMax)
-            let hasRoom = queues.count + others.count <= ClusterTimeline.watchedMax
-            if previousChoice != queues || hasRoom, Set(list) != Set(watched) {
-                try await endpoint.watch(Array(list))
+            let otherConsolesQueues = currentList.filter {
+                !queues.contains($0) && previousChoice?.contains($0) != true
+            }
+            let newList = (queues + otherConsolesQueues).prefix(ClusterTimeline.watchedMax)
+            let hasRoom = queues.count + otherConsolesQueues.count <= ClusterTimeline.watchedMax
+            if previousChoice != queues || hasRoom, Set(newList) != Set(currentList) {
+                try await endpoint.watch(Array(newList))
                 answer = try await endpoint.timeline(seconds: seconds)
             }
             lastWanted.withLock { $0 = queues }
         }
-        if let wanted = lastWanted.withLock({ $0 }), wanted.allSatisfy(answer.watched.contains) {
-            answer.keep(wanted)
+        if let wantedQueues = lastWanted.withLock({ $0 }), wantedQueues.allSatisfy(answer.watched.contains) {
+            answer.keep(wantedQueues)
         }
         return answer
     }
@@ -51,9 +54,9 @@ extension ClusterTimeline {
 
     /// Keeps only the `wanted` queues, in that order, and removes the events of the other queues.
     fileprivate mutating func keep(_ wanted: [QueueID]) {
-        let others = Set(watched).subtracting(wanted)
+        let unwantedQueues = Set(watched).subtracting(wanted)
         events.removeAll { event in
-            others.contains { $0.vhost.exact == event.vhost.exact && $0.name.exact == event.queue.exact }
+            unwantedQueues.contains { $0.vhost.exact == event.vhost.exact && $0.name.exact == event.queue.exact }
         }
         queues = wanted.compactMap { id in
             queues.first { $0.vhost.exact == id.vhost.exact && $0.name.exact == id.name.exact }

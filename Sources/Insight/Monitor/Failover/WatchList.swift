@@ -50,20 +50,22 @@ struct WatchList: Hashable, Sendable {
 
     /// The watched queues, the most important first.
     var queues: [QueueID] {
-        let covering = chosen == nil ? witnesses : []
-        let wanted = (probed + hit.filter { !removed.contains($0) } + (chosen ?? offered) + covering).uniqued()
-        let kept = (probed + wanted.filter(added.contains) + covering + wanted.filter(followed.contains) + wanted)
-            .uniqued()
-            .prefix(ClusterTimeline.watchedMax)
-        return wanted.filter(kept.contains)
+        let activeWitnesses = chosen == nil ? witnesses : []
+        let incidentQueues = hit.filter { !removed.contains($0) }
+        let candidates = (probed + incidentQueues + (chosen ?? offered) + activeWitnesses).uniqued()
+        // If there are too many candidates, these keep their places first.
+        let protectedQueues =
+            probed + candidates.filter(added.contains) + activeWitnesses + candidates.filter(followed.contains)
+        let admittedQueues = (protectedQueues + candidates).uniqued().prefix(ClusterTimeline.watchedMax)
+        return candidates.filter(admittedQueues.contains)
     }
 
     /// Sets the user's choice; nil for the automatic one.
     mutating func choose(_ queues: [QueueID]?) {
-        let before = Set(self.queues)
-        let now = Set(queues ?? [])
-        added = added.union(now.subtracting(before)).intersection(now)
-        removed = queues == nil ? [] : removed.union(before).subtracting(now)
+        let previousQueues = Set(self.queues)
+        let newChoice = Set(queues ?? [])
+        added = added.union(newChoice.subtracting(previousQueues)).intersection(newChoice)
+        removed = queues == nil ? [] : removed.union(previousQueues).subtracting(newChoice)
         chosen = queues
     }
 
@@ -71,35 +73,35 @@ struct WatchList: Hashable, Sendable {
     /// consoles. Of this console's choice, only the queues that the user added remain. Returns whether the list
     /// changed.
     mutating func adopt(queuesOf others: [QueueID]) -> Bool {
-        let before = queues
+        let previousQueues = queues
         offered = others
         witnesses = []
         chosen = chosen.map { $0.filter(added.contains) + others.filter { !removed.contains($0) } }
-        return queues != before
+        return queues != previousQueues
     }
 
     /// Finds the listed queues that are affected by the nodes that are down. These queues stay at the top of the watch
     /// list until the next incident.
     mutating func findAffected(_ listed: [QueueInfo], down: Set<String>) {
-        var lost: [QueueInfo] = []
-        for place in listed.indices where listed[place].exclusive != true {
-            let id = listed[place].id
-            let leader = listed[place].leader ?? listed[place].node
+        var affectedQueues: [QueueInfo] = []
+        for index in listed.indices where listed[index].exclusive != true {
+            let id = listed[index].id
+            let leader = listed[index].leader ?? listed[index].node
             if down.isEmpty, leaders[id] != leader { leaders[id] = leader }
             let hasLostLeader = !down.isEmpty && (leaders[id] ?? leader).map(down.contains) == true
-            if listed[place].isDown || hasLostLeader {
-                lost.append(listed[place])
+            if listed[index].isDown || hasLostLeader {
+                affectedQueues.append(listed[index])
             }
         }
-        let ids = Set(lost.map(\.id))
+        let affectedIDs = Set(affectedQueues.map(\.id))
         // A queue may still be listed as down for a while after its node is back. That is not a new incident.
-        let isEarlierIncident = down.isEmpty && ids.isSubset(of: hit)
-        if ids.isEmpty || isEarlierIncident { return }
-        followed = ids.intersection(queues)
-        lost.sort { $0.id < $1.id }
+        let isEarlierIncident = down.isEmpty && affectedIDs.isSubset(of: hit)
+        if affectedIDs.isEmpty || isEarlierIncident { return }
+        followed = affectedIDs.intersection(queues)
+        affectedQueues.sort { $0.id < $1.id }
         // Stopped queues come first, because the remaining queues are replicated and only need to elect a new leader.
         func isStopped(_ queue: QueueInfo) -> Bool { queue.isDown || !queue.isReplicated }
-        hit = (lost.filter(isStopped) + lost.filter { !isStopped($0) }).map(\.id)
+        hit = (affectedQueues.filter(isStopped) + affectedQueues.filter { !isStopped($0) }).map(\.id)
     }
 
     /// Finds the watched queues that never confirm, so that other queues can take their places.
@@ -118,21 +120,21 @@ struct WatchList: Hashable, Sendable {
     /// does not change whenever the traffic does. Only a queue without traffic or confirms is replaced, by one with
     /// traffic.
     mutating func offer(_ page: Page<QueueInfo>, _ request: QueuePageRequest) {
-        let isAll = page.isWhole && request.vhost == nil && request.nameFilter.isEmpty
-        let listed = Set(page.items.map(\.id))
-        if isAll {
-            chosen?.removeAll { !listed.contains($0) }
-            offered.removeAll { !listed.contains($0) }
-            hit.removeAll { !listed.contains($0) }
+        let isCompleteList = page.isWhole && request.vhost == nil && request.nameFilter.isEmpty
+        let listedIDs = Set(page.items.map(\.id))
+        if isCompleteList {
+            chosen?.removeAll { !listedIDs.contains($0) }
+            offered.removeAll { !listedIDs.contains($0) }
+            hit.removeAll { !listedIDs.contains($0) }
         }
-        if isAll || rememberedCount > Self.maxRemembered {
-            let kept = isAll ? listed : listed.union(queues)
-            leaders = leaders.filter { kept.contains($0.key) }
-            rates = rates.filter { kept.contains($0.key) }
-            silent.formIntersection(kept)
+        if isCompleteList || rememberedCount > Self.maxRemembered {
+            let relevantIDs = isCompleteList ? listedIDs : listedIDs.union(queues)
+            leaders = leaders.filter { relevantIDs.contains($0.key) }
+            rates = rates.filter { relevantIDs.contains($0.key) }
+            silent.formIntersection(relevantIDs)
         }
         let candidates = page.items.filter { $0.exclusive != true }
-        defer { chooseWitnesses(among: candidates, isAll: isAll) }
+        defer { chooseWitnesses(among: candidates, isAll: isCompleteList) }
         for queue in candidates where queue.traffic > 0 { rates[queue.id] = queue.traffic }
         let isSettling = candidates.contains { $0.traffic > 0 } && listsWithTraffic < Self.settling
         if isSettling { listsWithTraffic += 1 }
@@ -140,66 +142,69 @@ struct WatchList: Hashable, Sendable {
         let hasBetterCandidate = candidates.contains {
             $0.traffic > 0 && !silent.contains($0.id) && !offered.contains($0.id)
         }
-        let kept = offered.filter { id in
-            guard listed.contains(id) else { return true }
+        let keptIDs = offered.filter { id in
+            guard listedIDs.contains(id) else { return true }
             // Choose again while the first rates arrive, because until then no queue appears to have traffic.
             if isSettling { return false }
             return !hasBetterCandidate || isUseful(id)
         }
-        guard kept.count < places else { return }
-        let next = kept + best(candidates, beside: kept)
-        if Set(next) != Set(offered) { offered = next }
+        guard keptIDs.count < places else { return }
+        let newChoice = keptIDs + best(candidates, beside: keptIDs)
+        if Set(newChoice) != Set(offered) { offered = newChoice }
     }
 
     /// Updates `witnesses`, preferring queues that are watched anyway. A partial list is used only if it contains all
     /// current witnesses.
     private mutating func chooseWitnesses(among listed: [QueueInfo], isAll: Bool) {
-        let replicated = listed.filter { $0.type == .quorum && $0.members?.count ?? 0 > 1 }
-        guard isAll || witnesses.allSatisfy({ id in replicated.contains { $0.id == id } }) else { return }
-        let watched = replicated.filter { offered.contains($0.id) }
-        let others = replicated.filter { !offered.contains($0.id) }
-        let first = watched.covering { $0.members ?? [] }
-        witnesses = (first + others.covering({ $0.members ?? [] }, beside: first.flatMap { $0.members ?? [] })).map(
-            \.id)
+        let quorumQueues = listed.filter { $0.type == .quorum && $0.members?.count ?? 0 > 1 }
+        guard isAll || witnesses.allSatisfy({ id in quorumQueues.contains { $0.id == id } }) else { return }
+        let watchedQueues = quorumQueues.filter { offered.contains($0.id) }
+        let otherQueues = quorumQueues.filter { !offered.contains($0.id) }
+        let watchedWitnesses = watchedQueues.covering { $0.members ?? [] }
+        let coveredNodes = watchedWitnesses.flatMap { $0.members ?? [] }
+        let extraWitnesses = otherQueues.covering({ $0.members ?? [] }, beside: coveredNodes)
+        witnesses = (watchedWitnesses + extraWitnesses).map(\.id)
     }
 
     /// The best queues of a list for the free places: replicated queues first, but one place for a queue without
     /// replicas, preferably on a node that leads none of the others.
-    private func best(_ candidates: [QueueInfo], beside kept: [QueueID]) -> [QueueID] {
-        let others = candidates.filter { !kept.contains($0.id) }.sorted { isBetter($0, $1) }
-        let replicated = others.filter(\.isReplicated)
-        let unreplicated = others.filter { !$0.isReplicated }
+    private func best(_ candidates: [QueueInfo], beside keptIDs: [QueueID]) -> [QueueID] {
+        let rankedQueues = candidates.filter { !keptIDs.contains($0.id) }.sorted { isBetter($0, $1) }
+        let replicated = rankedQueues.filter(\.isReplicated)
+        let unreplicated = rankedQueues.filter { !$0.isReplicated }
         let topUnreplicatedRate = unreplicated.first { hasConfirmedTraffic($0) }.map(rate) ?? 0
-        let keepsUnreplicated = candidates.contains { !$0.isReplicated && kept.contains($0.id) }
-        var freePlaces = places - kept.count
-        var picked = Array(
-            replicated.filter { !silent.contains($0.id) }
-                .prefix(freePlaces - (topUnreplicatedRate > 0 && !keepsUnreplicated ? 1 : 0)))
-        freePlaces -= picked.count
-        var nodes = Set((picked + candidates.filter { kept.contains($0.id) }).compactMap { $0.leader ?? $0.node })
-        var rest = unreplicated + replicated.filter { silent.contains($0.id) }
-        while freePlaces > 0, !rest.isEmpty {
-            let elsewhere = rest.firstIndex { queue in
-                hasConfirmedTraffic(queue) && rate(queue) * Self.spreadFactor >= topUnreplicatedRate
-                    && queue.node.map { !nodes.contains($0) } ?? false
+        let keepsUnreplicated = candidates.contains { !$0.isReplicated && keptIDs.contains($0.id) }
+        var freePlaces = places - keptIDs.count
+        let placesForUnreplicated = topUnreplicatedRate > 0 && !keepsUnreplicated ? 1 : 0
+        let confirmingQueues = replicated.filter { !silent.contains($0.id) }
+        var pickedQueues = Array(confirmingQueues.prefix(freePlaces - placesForUnreplicated))
+        freePlaces -= pickedQueues.count
+        var coveredNodes = Set(
+            (pickedQueues + candidates.filter { keptIDs.contains($0.id) }).compactMap { $0.leader ?? $0.node })
+        var remainingQueues = unreplicated + replicated.filter { silent.contains($0.id) }
+        while freePlaces > 0, !remainingQueues.isEmpty {
+            let indexOnNewNode = remainingQueues.firstIndex { queue in
+                guard let node = queue.node, !coveredNodes.contains(node) else { return false }
+                return hasConfirmedTraffic(queue) && rate(queue) * Self.spreadFactor >= topUnreplicatedRate
             }
-            let next = rest.remove(at: elsewhere ?? 0)
-            if let node = next.node { nodes.insert(node) }
-            picked.append(next)
+            let nextQueue = remainingQueues.remove(at: indexOnNewNode ?? 0)
+            if let node = nextQueue.node { coveredNodes.insert(node) }
+            pickedQueues.append(nextQueue)
             freePlaces -= 1
         }
-        return picked.map(\.id)
+        return pickedQueues.map(\.id)
     }
 
     private func rate(_ queue: QueueInfo) -> Double { rates[queue.id] ?? 0 }
     private func hasConfirmedTraffic(_ queue: QueueInfo) -> Bool { rate(queue) > 0 && !silent.contains(queue.id) }
 
     private func isBetter(_ left: QueueInfo, _ right: QueueInfo) -> Bool {
-        let silence = (silent.contains(left.id), silent.contains(right.id))
-        guard silence.0 == silence.1 else { return silence.1 }
-        guard rate(left) == rate(right) else { return rate(left) > rate(right) }
-        let isOffered = (offered.contains(left.id), offered.contains(right.id))
-        return isOffered.0 == isOffered.1 ? left.id < right.id : isOffered.0
+        let isLeftSilent = silent.contains(left.id)
+        if isLeftSilent != silent.contains(right.id) { return !isLeftSilent }
+        if rate(left) != rate(right) { return rate(left) > rate(right) }
+        let isLeftOffered = offered.contains(left.id)
+        if isLeftOffered != offered.contains(right.id) { return isLeftOffered }
+        return left.id < right.id
     }
 }
 

@@ -19,16 +19,17 @@ package struct BacklogTrend: Sendable {
     /// Nil until the samples span enough time.
     init?(_ points: Ring<QueuePoint>, headroom: Headroom?) {
         guard let now = points.last?.time else { return nil }
-        let recent = points.reversed().prefix { now - $0.time <= Self.window }
-        let depths = recent.compactMap { point in point.ready.map { Depth(time: point.time, ready: $0) } }
+        let recentPoints = points.reversed().prefix { now - $0.time <= Self.window }
+        let depths = recentPoints.compactMap { point in point.ready.map { Depth(time: point.time, ready: $0) } }
         guard let newest = depths.first, let oldest = depths.last, newest.time - oldest.time >= Self.minSpan else {
             return nil
         }
         let rate = newest.rate(since: oldest)
-        let thirds = (0...3).map { depths[$0 * (depths.count - 1) / 3] }
+        // The four samples that divide the period into thirds.
+        let boundaries = (0...3).map { depths[$0 * (depths.count - 1) / 3] }
         self.rate = rate
         ready = newest.ready
-        isSteady = zip(thirds, thirds.dropFirst()).allSatisfy { $0.rate(since: $1) * rate > 0 }
+        isSteady = zip(boundaries, boundaries.dropFirst()).allSatisfy { $0.rate(since: $1) * rate > 0 }
         guard isSteady else { return }
         let seconds = rate < 0 ? ready / -rate : headroom?.seconds(growingBy: rate)
         secondsLeft = seconds.flatMap { (1...Headroom.horizon).contains($0) ? $0 : nil }

@@ -49,15 +49,15 @@ extension Ring {
     /// from the broker's history may lack some figures.
     func filled(with points: [Element], time: (Element) -> Duration) -> Ring {
         // Points closer than this count as the same sample. It is half of the broker's sampling interval.
-        let near = Duration.milliseconds(2_500)
+        let tolerance = Duration.milliseconds(2_500)
         // Add only older points, so that the newest point still matches what the lists show.
-        let end = last.map(time)
-        let earlier = points.filter { point in end.map { time(point) < $0 } ?? true }
-        let added = earlier.filter { point in
-            !contains { time($0) - near < time(point) && time(point) <= time($0) + near }
+        let newestTime = last.map(time)
+        let olderPoints = points.filter { point in newestTime.map { time(point) < $0 } ?? true }
+        let missingPoints = olderPoints.filter { point in
+            !contains { time($0) - tolerance < time(point) && time(point) <= time($0) + tolerance }
         }
         var ring = Ring(capacity: capacity)
-        for point in (Array(self) + added).sorted(by: { time($0) < time($1) }) { ring.append(point) }
+        for point in (Array(self) + missingPoints).sorted(by: { time($0) < time($1) }) { ring.append(point) }
         return ring
     }
 }

@@ -67,8 +67,8 @@ package struct History: Sendable {
             overview = overview.filled(with: samples.map { OverviewPoint($0, at: now - $0.age) }, time: \.time)
         case .queue(let id), .queueHour(let id):
             // Only one queue at a time keeps an hour of samples, so shrink the history of the previous one.
-            if subject != .queue(id), queueWithHour != id {
-                queueWithHour.map { queues[$0]?.resize(to: History.queueCapacity) }
+            if subject == .queueHour(id), queueWithHour != id {
+                if let previousID = queueWithHour { queues[previousID]?.resize(to: History.queueCapacity) }
                 queueWithHour = id
             }
             queueUpdates += 1
@@ -114,8 +114,10 @@ package struct History: Sendable {
         let ids = samples.map(\.id)
         makeRoom(for: ids.count { queues[$0] == nil }, keeping: Set(ids))
         var samples = samples
-        for place in samples.indices {
-            if let filled = record(samples[place], at: time, mayAmend: false) { samples[place].messageStats = filled }
+        for index in samples.indices {
+            if let statsWithRates = record(samples[index], at: time, mayAmend: false) {
+                samples[index].messageStats = statsWithRates
+            }
         }
         return samples
     }
@@ -132,7 +134,7 @@ package struct History: Sendable {
     mutating func record(detail sample: QueueInfo, at time: Duration, isListed: Bool) -> QueueInfo {
         makeRoom(for: queues[sample.id] == nil ? 1 : 0, keeping: [sample.id])
         var sample = sample
-        if let filled = record(sample, at: time, mayAmend: isListed) { sample.messageStats = filled }
+        if let statsWithRates = record(sample, at: time, mayAmend: isListed) { sample.messageStats = statsWithRates }
         return sample
     }
 
@@ -146,13 +148,13 @@ package struct History: Sendable {
 
     private var isFull: Bool { queues.count >= History.queueLimit }
 
-    private mutating func makeRoom(for newcomers: Int, keeping kept: @autoclosure () -> Set<QueueID>) {
+    private mutating func makeRoom(for newcomers: Int, keeping keptIDs: @autoclosure () -> Set<QueueID>) {
         let excess = queues.count + newcomers - History.queueLimit
         guard excess > 0 else { return }
-        let kept = kept()
-        let forgettable = queues.filter { !kept.contains($0.key) }
+        let keptIDs = keptIDs()
+        let stalestFirst = queues.filter { !keptIDs.contains($0.key) }
             .sorted { ($0.value.lastSeen, $0.key) < ($1.value.lastSeen, $1.key) }
-        for (id, _) in forgettable.prefix(excess) { queues[id] = nil }
+        for (id, _) in stalestFirst.prefix(excess) { queues[id] = nil }
     }
 }
 
@@ -176,27 +178,28 @@ private struct QueueHistory: Sendable {
         var point = QueuePoint(sample, at: time)
         point.setRates(nil)
         point.hasOnlyCounts = true
-        if var rated = points.last, time - rated.time < Self.refreshTime {
-            rated.ready = point.ready
-            rated.unacknowledged = point.unacknowledged
-            point = rated
+        if var lastPoint = points.last, time - lastPoint.time < Self.refreshTime {
+            lastPoint.ready = point.ready
+            lastPoint.unacknowledged = point.unacknowledged
+            point = lastPoint
         }
         add(point, of: sample, at: time, mayAmend: true)
     }
 
     /// - Parameter pastReady: Samples that are ``KeptCounters/step`` seconds apart, newest first.
     mutating func record(pastReady: [Int], at now: Duration) {
-        guard let first = points.first else { return }
+        guard let oldestPoint = points.first else { return }
         let step = Duration.seconds(KeptCounters.step)
-        let past = pastReady.prefix(Int(Backlog.period) / KeptCounters.step + 1).enumerated().map { index, ready in
+        let pastPoints = pastReady.prefix(Int(Backlog.period) / KeptCounters.step + 1).enumerated().map {
+            index, ready in
             // The newest sample is between 0 and one step old.
             var point = QueuePoint(QueueInfo(vhost: "", name: ""), at: now - step * index - step / 2)
             point.ready = Double(ready)
             point.hasOnlyCounts = true
-            point.lastAckTime = first.time
+            point.lastAckTime = oldestPoint.time
             return point
         }
-        points = points.filled(with: past.filter { $0.time < first.time - step }, time: \.time)
+        points = points.filled(with: pastPoints.filter { $0.time < oldestPoint.time - step }, time: \.time)
         trend = BacklogTrend(points, headroom: headroom)
     }
 
@@ -218,14 +221,14 @@ private struct QueueHistory: Sendable {
     }
 
     mutating func record(kept samples: [KeptSample], at now: Duration) {
-        let kept = samples.map { QueuePoint($0, at: now - $0.age) }
+        let brokerPoints = samples.map { QueuePoint($0, at: now - $0.age) }
         // Samples with counts and rates replace the points that have only counts. LavinMQ keeps no counts of a queue.
-        let from = kept.first { $0.ready != nil }?.time ?? now
-        var own = Ring<QueuePoint>(capacity: points.capacity)
-        for point in points where !point.hasOnlyCounts || point.time < from || point == points.last {
-            own.append(point)
+        let brokerCountsStart = brokerPoints.first { $0.ready != nil }?.time ?? now
+        var localPoints = Ring<QueuePoint>(capacity: points.capacity)
+        for point in points where !point.hasOnlyCounts || point.time < brokerCountsStart || point == points.last {
+            localPoints.append(point)
         }
-        points = own.filled(with: kept, time: \.time)
+        points = localPoints.filled(with: brokerPoints, time: \.time)
         trend = BacklogTrend(points, headroom: headroom)
         lastSeen = now
     }

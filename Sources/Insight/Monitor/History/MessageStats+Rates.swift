@@ -18,14 +18,17 @@ extension MessageStats {
         guard let earlier else { return }
         let span = time - earlier.time
         for path in Self.counters {
-            guard let now = self[keyPath: path], now.rate == nil, let before = earlier.stats[keyPath: path] else {
+            guard let counter = self[keyPath: path], counter.rate == nil,
+                let earlierCounter = earlier.stats[keyPath: path]
+            else {
                 continue
             }
             if span < Self.shortestSpan {
-                self[keyPath: path]?.rate = before.rate
-            } else if now.value >= before.value {
+                self[keyPath: path]?.rate = earlierCounter.rate
+            } else if counter.value >= earlierCounter.value {
                 // Subtract as floating point, because the difference of two arbitrary counters may overflow an integer.
-                self[keyPath: path]?.rate = (Double(now.value) - Double(before.value)) / (span / .seconds(1))
+                self[keyPath: path]?.rate =
+                    (Double(counter.value) - Double(earlierCounter.value)) / (span / .seconds(1))
             }
         }
     }

@@ -26,7 +26,7 @@ package struct BrokerSummaryReader: Sendable {
     package static let interval = PollingLimits.minRemoteListInterval
 
     /// The index of the endpoint to ask first, which is the one that answered last.
-    private var place = 0
+    private var endpointIndex = 0
     /// The previous sample, from which rates are computed if the broker reports only counters.
     private var history = History()
     /// How long the broker took for the figures of the last summary, without the login.
@@ -43,10 +43,10 @@ package struct BrokerSummaryReader: Sendable {
         var failure = EndpointError.unreachable("the broker", reason: "no address is known")
         for _ in endpoints {
             do throws(EndpointError) {
-                return try await read(from: endpoints[place % endpoints.count])
+                return try await read(from: endpoints[endpointIndex % endpoints.count])
             } catch let error where error.isUnanswered {
                 failure = error
-                place = (place + 1) % endpoints.count
+                endpointIndex = (endpointIndex + 1) % endpoints.count
             }
         }
         throw failure

@@ -6,14 +6,18 @@ extension Collection where Element: Sendable {
         -> [Result<Value, EndpointError>]
     {
         await withTaskGroup(of: (Int, Result<Value, EndpointError>).self) { group in
-            for (place, element) in enumerated() {
+            for (index, element) in enumerated() {
                 group.addTask {
-                    do throws(EndpointError) { return (place, .success(try await request(element))) } catch {
-                        return (place, .failure(error))
+                    do throws(EndpointError) {
+                        return (index, .success(try await request(element)))
+                    } catch {
+                        return (index, .failure(error))
                     }
                 }
             }
-            return await group.reduce(into: []) { $0.append($1) }.sorted { $0.0 < $1.0 }.map(\.1)
+            var results: [(index: Int, result: Result<Value, EndpointError>)] = []
+            for await (index, result) in group { results.append((index, result)) }
+            return results.sorted { $0.index < $1.index }.map(\.result)
         }
     }
 }

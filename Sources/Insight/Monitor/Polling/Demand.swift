@@ -50,10 +50,9 @@ struct Demand: Equatable, Sendable {
     }
 
     func needs(_ broker: Circumstances) -> [Need] {
-        let declared = visible.compactMap { if case .declared(let key) = $0 { key } else { nil } }.sorted {
-            $0.name < $1.name
-        }
-        let resources = (Self.order + declared.map(Resource.declared)).filter {
+        let listKeys = visible.compactMap { if case .declared(let key) = $0 { key } else { nil } }
+        let declaredLists = listKeys.sorted { $0.name < $1.name }.map(Resource.declared)
+        let resources = (Self.order + declaredLists).filter {
             isPolled($0) && $0.isSupported(by: broker.capabilities)
         }
         var needs = resources.compactMap { resource in
@@ -125,8 +124,8 @@ struct Demand: Equatable, Sendable {
         if isCostly(resource, broker) { pace.costFactor = PollingLimits.longListCostFactor }
         guard !isOnScreen(resource) else { return pace }
         // Round to whole seconds, so that a hidden resource is polled in step with the visible ones.
-        let slower = (pace.interval * PollingLimits.hiddenFactor).rounded(.down, to: .seconds(1))
-        pace.interval = max(pace.interval, min(slower, PollingLimits.maxInterval))
+        let hiddenInterval = (pace.interval * PollingLimits.hiddenFactor).rounded(.down, to: .seconds(1))
+        pace.interval = max(pace.interval, min(hiddenInterval, PollingLimits.maxInterval))
         pace.costFactor *= PollingLimits.hiddenFactor
         return pace
     }
@@ -139,13 +138,13 @@ struct Demand: Equatable, Sendable {
     }
 
     private func paceWhileShown(of resource: Resource, _ broker: Circumstances) -> Pace {
-        let statistics = Pace(interval: max(interval, broker.capabilities.statisticsInterval))
-        let withLists = Pace(interval: listPace(broker).interval)
+        let statisticsPace = Pace(interval: max(interval, broker.capabilities.statisticsInterval))
+        let paceOfLists = Pace(interval: listPace(broker).interval)
         switch resource {
-        case .overview, .nodes: return visible.contains(resource) ? statistics : withLists
-        case .queue: return opened == nil ? withLists : statistics
-        case .vhosts, .faults: return statistics
-        case .detail: return opened?.needsList == true ? listPace(broker) : statistics
+        case .overview, .nodes: return visible.contains(resource) ? statisticsPace : paceOfLists
+        case .queue: return opened == nil ? paceOfLists : statisticsPace
+        case .vhosts, .faults: return statisticsPace
+        case .detail: return opened?.needsList == true ? listPace(broker) : statisticsPace
         case .queues where broker.counting == .management:
             return listPace(broker, atMostEvery: PollingLimits.minListedCountsInterval)
         case .queues, .exchanges, .connections, .channels: return listPace(broker)
@@ -165,10 +164,10 @@ struct Demand: Equatable, Sendable {
             let minInterval =
                 followsFailover(broker) ? PollingLimits.leadershipInterval : PollingLimits.minRemoteListInterval
             // RabbitMQ logs a line for each of these requests, and there is one request per queue, so limit their rate.
-            let logging: Duration =
+            let logLimit: Duration =
                 broker.capabilities.product == .rabbitMQ
                 ? PollingLimits.loggedRequestInterval * (broker.watched.count + 1) : .zero
-            return Pace(interval: max(interval, minInterval, logging))
+            return Pace(interval: max(interval, minInterval, logLimit))
         }
     }
 
@@ -177,11 +176,12 @@ struct Demand: Equatable, Sendable {
     }
 
     /// The pace for a list that can be long, and is therefore expensive for a remote broker.
-    private func listPace(_ broker: Circumstances, atMostEvery least: Duration = .zero) -> Pace {
-        let usual = max(interval, broker.capabilities.statisticsInterval)
-        guard !broker.capabilities.isEmbedded else { return Pace(interval: usual) }
+    private func listPace(_ broker: Circumstances, atMostEvery minInterval: Duration = .zero) -> Pace {
+        let usualInterval = max(interval, broker.capabilities.statisticsInterval)
+        guard !broker.capabilities.isEmbedded else { return Pace(interval: usualInterval) }
         return Pace(
-            interval: max(usual, least, PollingLimits.minRemoteListInterval), costFactor: PollingLimits.listCostFactor)
+            interval: max(usualInterval, minInterval, PollingLimits.minRemoteListInterval),
+            costFactor: PollingLimits.listCostFactor)
     }
 }
 

@@ -69,7 +69,7 @@ struct MonitorCore: Sendable {
     }
 
     mutating func apply(_ event: Event, at now: Duration) -> Output {
-        let before = headline
+        let previousHeadline = headline
         store.state.time = now
         // While the console is paused and no request is in flight, the cluster log's clock does not advance.
         if !demand.isPaused || !scheduler.inFlight.isEmpty { cluster.advance(to: now, store.state) }
@@ -83,7 +83,7 @@ struct MonitorCore: Sendable {
         var output = Output(requests: dispatch(at: now), questions: plan.questions)
 
         writeCluster(at: now)
-        if headline != before || reviewTimes.contains(where: { $0 <= now }) { publisher.noteUrgent(at: now) }
+        if headline != previousHeadline || reviewTimes.contains(where: { $0 <= now }) { publisher.noteUrgent(at: now) }
         if publisher.decide(awaitsAnswers: !scheduler.inFlight.isEmpty, at: now) {
             settle(at: now)
             output.publishes = true
@@ -92,9 +92,8 @@ struct MonitorCore: Sendable {
         }
         guard !demand.isResting else { return output }
         let lateAt = cluster.lateTime(contact, scheduler).flatMap { $0 > now ? $0 : nil }
-        output.wakeAt =
-            ([scheduler.nextWake(after: now), plan.wakeAt, lateAt, publisher.deadline].compactMap { $0 } + reviewTimes)
-            .min()
+        let deadlines = [scheduler.nextWake(after: now), plan.wakeAt, lateAt, publisher.deadline].compactMap { $0 }
+        output.wakeAt = (deadlines + reviewTimes).min()
         return output
     }
 
@@ -138,6 +137,7 @@ struct MonitorCore: Sendable {
             store.queueList.refusedUntil = .zero
             scheduler.refresh(at: now) { need, interval in
                 guard let pace = need.pace, let interval else {
+                    // Of the queries that are sent only once, repeat just these two.
                     return need.query == .capabilities || need.resource == .detail
                 }
                 // Do not refresh a background list whose interval has been stretched because the list is costly.
@@ -235,14 +235,15 @@ struct MonitorCore: Sendable {
                 capabilities: capabilities, long: store.longLists,
                 shared: survey == nil ? [] : store.shareableLists(in: demand.page.vhost),
                 counting: store.counting(for: demand), watched: cluster.watched, precautions: cluster.precautions)
-            let new = Basis(
+            let newBasis = Basis(
                 demand: demand, broker: broker, isEarly: survey?.isEarly(at: now) == true,
                 listsInDoubt: survey?.listsInDoubt ?? [])
-            if new != exchange(&basis, with: new) {
+            let previousBasis = exchange(&basis, with: newBasis)
+            if newBasis != previousBasis {
                 listNeeds = demand.needs(broker)
                 store.follow(listNeeds, shared: broker.shared, demand)
                 survey?.meet(capabilities, at: now)
-                listNeeds += survey?.listNeeds(broker, vhost: demand.page.vhost, isEarly: new.isEarly) ?? []
+                listNeeds += survey?.listNeeds(broker, vhost: demand.page.vhost, isEarly: newBasis.isEarly) ?? []
             }
         }
         var needs = listNeeds

@@ -25,7 +25,7 @@ package final class PollingClient: Sendable {
     private let initial: MonitorCore
     private let events: AsyncStream<MonitorCore.Event>
     private let inbox: AsyncStream<MonitorCore.Event>.Continuation
-    private let current = Mutex(0)
+    private let endpointIndex = Mutex(0)
     private let latestFocus = Mutex(Focus())
     /// One reader for each endpoint.
     private let timelines: [TimelineReader]
@@ -65,7 +65,7 @@ package final class PollingClient: Sendable {
     }
 
     /// The endpoint in use, for changes and for reading an object again before a change.
-    package var endpoint: Endpoint { endpoints[current.withLock { $0 }] }
+    package var endpoint: Endpoint { endpoints[endpointIndex.withLock { $0 }] }
 
     /// The monitor's time, from which ages are computed: see ``Sample/age(at:)``.
     package var now: Duration { origin.duration(to: .now) }
@@ -80,18 +80,18 @@ package final class PollingClient: Sendable {
     package func probe(_ probe: (any ConfirmProbing)?, named name: QueueID?) async {
         let inbox = inbox
         let origin = origin
-        let old = probing.withLock { task in
-            let old = task
-            old?.cancel()
+        let previousProbe = probing.withLock { task in
+            let previousProbe = task
+            previousProbe?.cancel()
             task = Task {
                 // A probe deletes its queues when it ends, and the next probe may use the same names.
-                await old?.value
+                await previousProbe?.value
                 guard let probe, let name else { return }
                 await probe.run(name, origin: origin) { inbox.yield(.probed($0)) }
             }
-            return old
+            return previousProbe
         }
-        await old?.value
+        await previousProbe?.value
     }
 
     /// Polls until the task is cancelled, and returns when every request has ended. Call this only once.
@@ -106,10 +106,10 @@ package final class PollingClient: Sendable {
                 if case .command(.focus(let focus)) = event, focus != latestFocus.withLock({ $0 }) { continue }
                 let now = now
                 let output = core.apply(event, at: now)
-                let place = core.contact.endpoint
-                current.withLock { $0 = place }
+                let index = core.contact.endpoint
+                endpointIndex.withLock { $0 = index }
                 let call = Query.Call(
-                    endpoint: endpoints[place], timeline: timelines[place],
+                    endpoint: endpoints[index], timeline: timelines[index],
                     sinceTimeline: core.cluster.timelineAskedAt.map { now - $0 },
                     recounts: core.cluster.precautions.recounts)
                 for request in output.requests { group.addTask { await self.send(request, call) } }

@@ -27,7 +27,8 @@ struct Publisher: Sendable {
 
     /// - Parameter isFirst: Whether the query has had no answer before.
     mutating func noteAnswer(to need: Need, isFirst: Bool, at now: Duration) {
-        guard need.priority > .screen || now - commandAt > Self.commandTime else { return noteUrgent(at: now) }
+        let isUserWaiting = need.priority <= .screen && now - commandAt <= Self.commandTime
+        if isUserWaiting { return noteUrgent(at: now) }
         let latest = now + Self.gatheringTime(for: need, isFirst: isFirst)
         deadline = min(deadline ?? latest, latest)
     }

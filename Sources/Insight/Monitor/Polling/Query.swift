@@ -115,9 +115,9 @@ extension Query {
             return .readings([.alarms(nodes.map { NodeReport($0, state: .running) })])
         case .object(let request): return .readings([try await request.read(at: endpoint)])
         case .histories(let ids):
-            let found = try await (endpoint as? any Surveying)?.queuesWithPast(ids) ?? []
+            let histories = try await (endpoint as? any Surveying)?.queuesWithPast(ids) ?? []
             // Leave out exclusive queues, so that they are read individually. Only that answer names a queue's owner.
-            return .readings(found.filter { $0.queue.exclusive != true }.map { .queue($0.queue, past: $0.past) })
+            return .readings(histories.filter { $0.queue.exclusive != true }.map { .queue($0.queue, past: $0.past) })
         }
     }
 }
@@ -144,11 +144,11 @@ extension Page<QueueInfo> {
     fileprivate func recounted(_ request: QueuePageRequest, at endpoint: any Inspecting) async throws(EndpointError)
         -> Self
     {
-        var plain = request
+        var plainRequest = request
+        plainRequest.withStatistics = false
         var page = self
-        plain.withStatistics = false
-        let totals = Dictionary(try await endpoint.queues(plain).items.map { ($0.id, $0) }) { $1 }
-        for (place, queue) in items.enumerated() { page.items[place].recount(by: totals[queue.id]) }
+        let plainQueues = Dictionary(try await endpoint.queues(plainRequest).items.map { ($0.id, $0) }) { $1 }
+        for (index, queue) in items.enumerated() { page.items[index].recount(by: plainQueues[queue.id]) }
         return page
     }
 }

@@ -46,25 +46,25 @@ package struct Wiring: Equatable, Sendable, Codable {
         let totals = try await endpoint.overview().objectTotals
         let hasManyQueues = (totals.queues ?? 0) > maxQueues
         var consumers: [ConsumerInfo] = []
-        var gap: String?
+        var consumersGap: String?
         // With many queues, each one is read individually when it is shown, and that answer includes its consumers.
         if (totals.consumers ?? 0) > maxConsumers, !hasManyQueues {
-            gap = "too many consumers"
+            consumersGap = "too many consumers"
         } else if !hasManyQueues {
             do throws(EndpointError) {
                 consumers = try await endpoint.consumers(vhost: vhost)
             } catch let error where !error.isUnanswered {
-                gap = "consumers not listed"
+                consumersGap = "consumers not listed"
             }
         }
-        let all = hasManyQueues ? nil : try await bindings(.all(vhost: vhost), at: endpoint)
-        var wiring = Wiring(bindings: all, consumers: consumers)
-        wiring.consumersGap = gap
+        let allBindings = hasManyQueues ? nil : try await bindings(.all(vhost: vhost), at: endpoint)
+        var wiring = Wiring(bindings: allBindings, consumers: consumers)
+        wiring.consumersGap = consumersGap
         guard hasManyQueues else { return wiring }
-        let busiest = try await endpoint.exchanges(ListRequest(vhost: vhost)).items
+        let busiestExchanges = try await endpoint.exchanges(ListRequest(vhost: vhost)).items
             .filter { !$0.name.isEmpty && ($0.publishIn?.rate ?? 0) > 0 }
             .sorted { $0.publishIn?.rate ?? 0 > $1.publishIn?.rate ?? 0 }
-        for exchange in busiest.prefix(maxExchanges) {
+        for exchange in busiestExchanges.prefix(maxExchanges) {
             wiring.bindings[exchange.id] = try await bindings(.fromExchange(exchange.id), at: endpoint)
         }
         return wiring

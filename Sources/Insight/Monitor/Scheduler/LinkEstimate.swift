@@ -30,12 +30,12 @@ struct LinkEstimate: Sendable {
         guard !wasAlone else { return }
         overlapped.append(replyTime)
         guard overlapped.count == Self.repliesPerDecision else { return }
-        let slow = overlapped.count { $0 > roundTrip * Self.slowdown }
+        let slowCount = overlapped.count { $0 > roundTrip * Self.slowdown }
         overlapped = []
-        if slow <= Self.toleratedSlowReplies {
+        if slowCount <= Self.toleratedSlowReplies {
             isBusy = false
             concurrency = min(concurrency * 2, Self.concurrencyRange.upperBound)
-        } else if slow * 2 >= Self.repliesPerDecision {
+        } else if slowCount * 2 >= Self.repliesPerDecision {
             slowDown()
         }
     }

@@ -40,7 +40,8 @@ struct Pace: Hashable, Sendable {
     /// Requests are sent at multiples of this time, so that those of one refresh stay together.
     var beat: Duration {
         let common = PollingLimits.minRemoteListInterval
-        return interval.rounded(.down, to: common) == interval ? common : interval
+        let isMultipleOfCommon = interval.rounded(.down, to: common) == interval
+        return isMultipleOfCommon ? common : interval
     }
 
     func interval(cost: Duration) -> Duration {

@@ -69,14 +69,14 @@ struct Scheduler: Sendable {
     mutating func need(_ needs: [Need], remembering remembered: some Sequence<Query> = [], at now: Duration) {
         guard needs != self.needs else { return }
         self.needs = needs
-        let previous = exchange(&slots, with: [:])
+        let previousSlots = exchange(&slots, with: [:])
         for query in remembered {
-            slots[query] = previous[query]
+            slots[query] = previousSlots[query]
             slots[query]?.needs = []
         }
-        for (query, merged) in Dictionary(grouping: needs, by: \.query) {
-            slots[query] = previous[query] ?? Slot(forcedAt: now)
-            slots[query]?.needs = merged.sorted { $0.priority < $1.priority }
+        for (query, queryNeeds) in Dictionary(grouping: needs, by: \.query) {
+            slots[query] = previousSlots[query] ?? Slot(forcedAt: now)
+            slots[query]?.needs = queryNeeds.sorted { $0.priority < $1.priority }
         }
         planAll()
     }
@@ -117,12 +117,12 @@ struct Scheduler: Sendable {
     ///   limit.
     mutating func dispatch(at now: Duration, beside others: Int = 0, where isAllowed: (Query) -> Bool) -> [Request] {
         guard throttledUntil <= now else { return [] }
-        let due = needs.compactMap { need -> (need: Need, deadline: Duration)? in
+        let dueNeeds = needs.compactMap { need -> (need: Need, deadline: Duration)? in
             guard let dueAt = slots[need.query]?.dueAt, dueAt <= now, isAllowed(need.query) else { return nil }
             return (need, dueAt + need.priority.delay)
         }
         var requests: [Request] = []
-        for (need, _) in due.sorted(by: { $0.deadline < $1.deadline }) {
+        for (need, _) in dueNeeds.sorted(by: { $0.deadline < $1.deadline }) {
             guard hasRoom(for: need, beside: others, at: now) else { continue }
             let request = Request(id: nextID, need: need, sentAt: now, wasAlone: inFlight.isEmpty)
             nextID += 1
@@ -142,11 +142,14 @@ struct Scheduler: Sendable {
         guard !inFlight.contains(where: { $0.query == need.query }) else { return false }
         // Allow one request per resource, so that paging quickly does not make the broker sort several pages at once.
         if let resource = need.resource, inFlight.contains(where: { $0.need.resource == resource }) { return false }
+        // One request for the nodes and one for the screen may always be in flight, whatever the limits.
         if need.priority <= .screen, !inFlight.contains(where: { $0.need.priority == need.priority }) { return true }
         // The requests in `others` may be stuck on a silent node, so they count against a due query only for a while.
-        let rivals = now - (self[need.query].dueAt ?? now) < Self.hangingTime ? others : 0
-        return inFlight.count + rivals < LinkEstimate.concurrencyRange.upperBound
-            && inFlight.count { now < hangsAt($0) } < link.concurrency
+        let overdueFor = now - (self[need.query].dueAt ?? now)
+        let otherRequests = overdueFor < Self.hangingTime ? others : 0
+        guard inFlight.count + otherRequests < LinkEstimate.concurrencyRange.upperBound else { return false }
+        let activeRequests = inFlight.count { now < hangsAt($0) }
+        return activeRequests < link.concurrency
     }
 
     private func hangsAt(_ request: Request) -> Duration {
@@ -164,14 +167,14 @@ struct Scheduler: Sendable {
     ) -> Request? {
         guard let index = inFlight.firstIndex(where: { $0.id == id }) else { return nil }
         let request = inFlight.remove(at: index)
-        let distance = link.distance
+        let previousDistance = link.distance
         for time in replyTimes { link.record(time, wasAlone: request.wasAlone) }
         if case .timedOut? = error { link.slowDown() }
         if case .throttled(let wait)? = error {
             throttledUntil = max(
                 throttledUntil, now + min(wait ?? PollingLimits.throttledRetry, PollingLimits.maxInterval))
         }
-        if link.distance != distance { planAll() }
+        if link.distance != previousDistance { planAll() }
         guard self[request.query].requestID == id else { return nil }
         let elapsed = now - request.sentAt
         update(request.query) { slot in
@@ -200,7 +203,8 @@ struct Scheduler: Sendable {
 
     /// The next time at which ``dispatch(at:beside:where:)`` may have something to send, unless a request ends earlier.
     func nextWake(after now: Duration) -> Duration? {
-        (slots.values.compactMap(\.dueAt) + inFlight.map(hangsAt) + [throttledUntil]).filter { $0 > now }.min()
+        let times = slots.values.compactMap(\.dueAt) + inFlight.map(hangsAt) + [throttledUntil]
+        return times.filter { $0 > now }.min()
     }
 
     /// The interval that a query would have if `pace` were the only pace requested for it.

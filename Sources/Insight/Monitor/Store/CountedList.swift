@@ -29,14 +29,14 @@ struct CountedList: Sendable {
     /// Returns the indices of the entries that pass a filter, and updates the message totals in `counted`.
     private mutating func apply(_ filter: QueueFilter?, to entries: [QueueCounts.Entry]) -> [Int] {
         if let passing, counted?.filter.exact == (filter?.text ?? "").exact { return passing }
-        var places = Array(entries.indices)
+        var indices = Array(entries.indices)
         var budget = Pattern.Budget()
         counted?.filter = filter?.text ?? ""
         counted?.filterError = nil
         if let filter {
             var queue = QueueInfo(vhost: "", name: "")
             do {
-                places = try places.filter {
+                indices = try indices.filter {
                     queue.become(entries[$0])
                     return try filter.passes(queue, &budget)
                 }
@@ -45,25 +45,27 @@ struct CountedList: Sendable {
                 counted?.filterError = "\(error)"
             }
         }
-        counted?.ready = places.reduce(0) { $0 + (entries[$1].ready ?? 0) }
-        counted?.unacknowledged = places.reduce(0) { $0 + (entries[$1].unacknowledged ?? 0) }
-        passing = places
-        return places
+        counted?.ready = indices.reduce(0) { $0 + (entries[$1].ready ?? 0) }
+        counted?.unacknowledged = indices.reduce(0) { $0 + (entries[$1].unacknowledged ?? 0) }
+        passing = indices
+        return indices
     }
 
     /// Chooses the page. O(n) in the number of queues for the first pages, O(n log n) for the last. As in RabbitMQ, a
     /// page past the end becomes the first page.
     mutating func arrange(_ request: QueuePageRequest, _ filter: QueueFilter?) {
         guard let entries = counted?.counts.entries else { return }
-        var places = apply(filter, to: entries)
-        let count = places.count
-        let number = request.page - 1 <= (count - 1) / request.pageSize ? request.page : 1
-        let wanted = Page<Int>.range(of: number, pageSize: request.pageSize, among: count)
+        var indices = apply(filter, to: entries)
+        let count = indices.count
+        let lastPageIndex = (count - 1) / request.pageSize
+        let pageExists = request.page - 1 <= lastPageIndex
+        let pageNumber = pageExists ? request.page : 1
+        let pageRange = Page<Int>.range(of: pageNumber, pageSize: request.pageSize, among: count)
         // Sorts in the same order as `QueueSortKey` at a tenth of the cost, because the entries are already sorted by
         // id.
         @inline(__always) func sort(by value: (_ place: Int) -> (some Comparable)?) {
             let isDescending = request.descending
-            places = places.least(wanted.upperBound, key: value) {
+            indices = indices.least(pageRange.upperBound, key: value) {
                 QueueSortKey.isBefore($0, $1, isDescending) == true
             }
         }
@@ -78,13 +80,13 @@ struct CountedList: Sendable {
         default:
             // If all queues are in one vhost, the order by id is already the order by name.
             guard entries.first?.id.vhost.exact != entries.last?.id.vhost.exact else {
-                if request.descending { places.reverse() }
+                if request.descending { indices.reverse() }
                 break
             }
             sort { entries[$0].id.name }
         }
         page = Page(
-            items: places[wanted].map { entries[$0] }, page: number, pageSize: request.pageSize,
+            items: indices[pageRange].map { entries[$0] }, page: pageNumber, pageSize: request.pageSize,
             filteredCount: count, totalCount: entries.count)
     }
 
@@ -100,7 +102,8 @@ struct CountedList: Sendable {
         for (row, entry) in zip(rows, page.items) { counted.count(row, insteadOf: entry) }
         if let sort = request.sort { rows = rows.sorted(by: sort, descending: request.descending) }
         for entry in page.items { counted.readAt[entry.id] = details[entry.id]?.readAt }
-        counted.offPage = Set(onScreen).sorted().compactMap { counted.readAt[$0] == nil ? details[$0]?.queue : nil }
+        let offPageIDs = Set(onScreen).sorted().filter { counted.readAt[$0] == nil }
+        counted.offPage = offPageIDs.compactMap { details[$0]?.queue }
         if counted.filter.isEmpty {
             for row in counted.offPage {
                 if let entry = counted.entry(of: row.id) { counted.count(row, insteadOf: entry) }
@@ -151,17 +154,17 @@ extension [Int] {
     /// `count` keys in memory. It is inlined because calling the two closures for each element took most of its time.
     @inline(__always)
     fileprivate func least<Key>(_ count: Int, key: (Int) -> Key, by isBefore: (Key, Key) -> Bool) -> [Int] {
-        var best: [(key: Key, element: Int)] = []
-        var limit: Key?
-        for (place, element) in enumerated() {
+        var candidates: [(key: Key, element: Int)] = []
+        var cutoffKey: Key?
+        for (index, element) in enumerated() {
             let key = key(element)
-            if limit.map({ isBefore(key, $0) }) ?? true { best.append((key, element)) }
-            guard best.count >= 3 * count || place == endIndex - 1 else { continue }
-            best.sort { isBefore($0.key, $1.key) }
-            best.removeLast(Swift.max(0, best.count - count))
-            limit = best.last?.key
+            if cutoffKey.map({ isBefore(key, $0) }) ?? true { candidates.append((key, element)) }
+            guard candidates.count >= 3 * count || index == endIndex - 1 else { continue }
+            candidates.sort { isBefore($0.key, $1.key) }
+            candidates.removeLast(Swift.max(0, candidates.count - count))
+            cutoffKey = candidates.last?.key
         }
-        return best.map(\.element)
+        return candidates.map(\.element)
     }
 }
 

@@ -57,8 +57,9 @@ extension Store {
 
     /// Shows a new order or filter at once, if what is stored is enough for that.
     mutating func rearrangeQueues(_ demand: Demand) {
-        let wanted = (demand.page, demand.focus.filter)
-        guard exchange(&queueList.arrangement, with: wanted).map({ $0 != wanted }) == true else { return }
+        let arrangement = (demand.page, demand.focus.filter)
+        let previousArrangement = exchange(&queueList.arrangement, with: arrangement)
+        guard let previousArrangement, previousArrangement != arrangement else { return }
         if shared.contains(.queues) {
             showPageOfAllQueues(demand.page)
         } else if counting(for: demand) != .off {
@@ -94,9 +95,9 @@ extension Store {
     mutating func showPageOfAllQueues(_ request: QueuePageRequest) {
         guard let (queues, time) = whole.queues.news(since: nil) else { return }
         do throws(EndpointError) {
-            var existing = request
-            if request.page > 1, try request.page(of: queues).items.isEmpty { existing.page = 1 }
-            show(try existing.page(of: queues), for: request, at: time)
+            var validRequest = request
+            if request.page > 1, try request.page(of: queues).items.isEmpty { validRequest.page = 1 }
+            show(try validRequest.page(of: queues), for: request, at: time)
         } catch {
             queueList.filterError = error
         }
@@ -114,10 +115,10 @@ extension Store {
     /// Re-sorts the loaded page locally, but only if it is the whole list. Sorting a partial list would put the wrong
     /// rows first.
     private mutating func sortLoadedQueues(for request: QueuePageRequest) {
-        var sameButOrder = state.listedQueues
-        sameButOrder.sort = request.sort
-        sameButOrder.descending = request.descending
-        guard sameButOrder == request, let sort = request.sort, let page = state.queues.value, page.isWhole else {
+        var resortedRequest = state.listedQueues
+        resortedRequest.sort = request.sort
+        resortedRequest.descending = request.descending
+        guard resortedRequest == request, let sort = request.sort, let page = state.queues.value, page.isWhole else {
             return
         }
         state.queues.value?.items = page.items.sorted(by: sort, descending: request.descending)
@@ -182,7 +183,8 @@ extension Store {
         // A purge stays pending until the count drops. It also times out, because publishers may have refilled the
         // queue.
         queueList.purges = queueList.purges.filter { id, purge in
-            loadedQueue(id)?.messagesReady ?? 0 >= purge.ready && listedAt <= purge.at + lag
+            let showsOldCount = (loadedQueue(id)?.messagesReady ?? 0) >= purge.ready
+            return showsOldCount && listedAt <= purge.at + lag
         }
         state.pendingPurges = Set(queueList.purges.keys)
     }
@@ -199,15 +201,15 @@ extension Store {
     }
 
     private mutating func addToPage(_ answer: QueueInfo, at now: Duration) {
-        let place = state.queues.value?.items.firstIndex { $0.id == answer.id }
+        let index = state.queues.value?.items.firstIndex { $0.id == answer.id }
         // If the list shows the queue as down, ignore this answer, because a single queue still reports its old
         // statistics after its node has stopped.
-        guard place.flatMap({ state.queues.value?.items[$0].isDown }) != true else { return }
-        let queue = state.history.record(detail: answer, at: now, isListed: place != nil)
+        if let index, state.queues.value?.items[index].isDown == true { return }
+        let queue = state.history.record(detail: answer, at: now, isListed: index != nil)
         state.queue.value = queue
-        if let place { state.queues.value?.items[place].takeFigures(of: queue) }
-        if let place = whole.queues.value?.firstIndex(where: { $0.id == queue.id }) {
-            whole.queues.value?[place].takeFigures(of: queue)
+        if let index { state.queues.value?.items[index].takeFigures(of: queue) }
+        if let index = whole.queues.value?.firstIndex(where: { $0.id == queue.id }) {
+            whole.queues.value?[index].takeFigures(of: queue)
         }
     }
 

@@ -55,9 +55,9 @@ struct Store: Sendable {
             let isOpen = state.vhosts.value?.contains { $0.name.exact == vhost.exact && !$0.isClosed } == true
             guard isOpen else { return [] }
         }
-        let short = Set(Self.pagedLists).subtracting(longLists)
-        let hasFewConsumers = state.overview.value?.objectTotals.consumers ?? 0 <= Wiring.maxConsumers
-        return short.contains(.queues) && hasFewConsumers ? short.union([.wiring]) : short
+        let shortLists = Set(Self.pagedLists).subtracting(longLists)
+        let hasFewConsumers = (state.overview.value?.objectTotals.consumers ?? 0) <= Wiring.maxConsumers
+        return shortLists.contains(.queues) && hasFewConsumers ? shortLists.union([.wiring]) : shortLists
     }
 
     // MARK: Demand
@@ -65,14 +65,14 @@ struct Store: Sendable {
     /// Sets the source of each sample from the panels' needs, and shows at once what is already stored for the new
     /// demand.
     mutating func follow(_ needs: [Need], shared: Set<Resource>, _ demand: Demand) {
-        let wasShared = exchange(&self.shared, with: shared)
+        let previouslyShared = exchange(&self.shared, with: shared)
         // These have a source only while there is an object to ask about.
         for resource in [Resource.queue, .detail, .leadership] { sources[resource] = nil }
         for need in needs {
             if let resource = need.resource { sources[resource] = need.query }
         }
         for resource in shared where sources[resource] != nil {
-            if !wasShared.contains(resource) || state[outlineOf: resource].value == nil {
+            if !previouslyShared.contains(resource) || state[outlineOf: resource].value == nil {
                 showPart(of: resource, demand)
             }
         }
@@ -225,7 +225,8 @@ struct Store: Sendable {
             sample.interval = slot.interval ?? sample.interval
             sample.error = slot.error ?? (resource == .queues ? queueList.filterError : nil)
             if let sampledAt = sample.sampledAt {
-                let isRepeated = !demand.isPaused && !(resource == .detail && demand.opened?.isReadOnce == true)
+                let isReadOnce = resource == .detail && demand.opened?.isReadOnce == true
+                let isRepeated = !demand.isPaused && !isReadOnce
                 let expiry = isRepeated ? scheduler.expiry(ofAnswerAt: sampledAt, interval: sample.interval) : nil
                 sample.isStale = slot.failures >= PollingLimits.missedRefreshes || expiry.map { $0 <= now } == true
                 if let expiry, expiry > now, demand.isOnScreen(resource) { expiries.append(expiry) }

@@ -33,16 +33,20 @@ struct ObjectQueue: Sendable {
     /// The number of queues at which one list with their histories is quicker than a request for each; nil if it never
     /// is.
     static func minBatchSize(roundTrip: Duration, queueCount: Int) -> Int? {
-        roundTrip < minBatchRoundTrip ? nil : 2 + Int(filteringTime * queueCount / roundTrip)
+        guard roundTrip >= minBatchRoundTrip else { return nil }
+        let filteringRoundTrips = Int(filteringTime * queueCount / roundTrip)
+        // A batch takes one round trip plus the filtering, so it must replace at least one more request than that.
+        let batchRoundTrips = 1 + filteringRoundTrips
+        return batchRoundTrips + 1
     }
 
     mutating func replaceWaiting(by requests: [DetailRequest], at now: Duration) {
         postponed = postponed.filter { $0.value > now }
-        let wanted = Set(requests)
-        admitted.removeAll { wanted.isDisjoint(with: $0.requests) }
-        unlisted = unlisted.filter { wanted.contains(.queue($0)) }
-        let underWay = Set(admitted.flatMap(\.requests))
-        waiting = requests.filter { !underWay.contains($0) && postponed[$0] == nil }[...]
+        let wantedRequests = Set(requests)
+        admitted.removeAll { wantedRequests.isDisjoint(with: $0.requests) }
+        unlisted = unlisted.filter { wantedRequests.contains(.queue($0)) }
+        let admittedRequests = Set(admitted.flatMap(\.requests))
+        waiting = requests.filter { !admittedRequests.contains($0) && postponed[$0] == nil }[...]
     }
 
     mutating func admit(minBatchSize: Int?, isRationed: Bool, at now: Duration) {
@@ -58,10 +62,10 @@ struct ObjectQueue: Sendable {
 
     mutating func finish(_ query: Query, with readings: [Reading]) {
         admitted.removeAll { $0 == query }
-        guard case .histories(var missing) = query else { return }
-        for case .queue(let queue, _) in readings { missing.removeAll { $0 == queue.id } }
-        unlisted.formUnion(missing)
-        waiting.insert(contentsOf: missing.map(DetailRequest.queue), at: waiting.startIndex)
+        guard case .histories(var missingIDs) = query else { return }
+        for case .queue(let queue, _) in readings { missingIDs.removeAll { $0 == queue.id } }
+        unlisted.formUnion(missingIDs)
+        waiting.insert(contentsOf: missingIDs.map(DetailRequest.queue), at: waiting.startIndex)
     }
 
     /// Postpones a failed request, which frees its slot for another request.
@@ -74,8 +78,8 @@ struct ObjectQueue: Sendable {
         if let minBatchSize, waiting.first.flatMap(listableQueue) != nil {
             let ids = Array(waiting.compactMap(listableQueue).prefix(Self.maxBatchSize))
             if ids.count >= minBatchSize {
-                let taken = Set(ids.map(DetailRequest.queue))
-                waiting.removeAll(where: taken.contains)
+                let batchedRequests = Set(ids.map(DetailRequest.queue))
+                waiting.removeAll(where: batchedRequests.contains)
                 return .histories(ids)
             }
         }

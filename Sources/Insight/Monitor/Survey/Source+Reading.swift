@@ -60,11 +60,9 @@ extension Source {
         do throws(EndpointError) {
             return try await read(plugin)
         } catch .refused(let resource, let reason) {
-            guard broker.user?.has(.policymaker) != false,
-                try await (endpoint as? any Configuring)?.runtimeParameters(vhost: nil).contains(where: {
-                    $0.component == component
-                }) == true
-            else { return nil }
+            guard broker.user?.has(.policymaker) != false else { return nil }
+            let parameters = try await (endpoint as? any Configuring)?.runtimeParameters(vhost: nil) ?? []
+            guard parameters.contains(where: { $0.component == component }) else { return nil }
             throw .refused(resource, reason: reason)
         }
     }

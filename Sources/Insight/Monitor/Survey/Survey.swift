@@ -85,9 +85,9 @@ struct Survey: Sendable {
             guard let query = lists[source]?.query else { continue }
             // Poll a list in doubt faster. `lists` keeps the normal pace, so that the list does not become overdue
             // sooner.
-            let wanted =
+            let requestedPace =
                 listsInDoubt.contains(source) ? Pace(interval: tick, costFactor: Self.costFactors.inDoubt) : pace
-            needs.append(Need(query: query, priority: .background, pace: wanted))
+            needs.append(Need(query: query, priority: .background, pace: requestedPace))
         }
         if capabilities.product == .rabbitMQ, capabilities.user?.has(.monitoring) == false {
             needs.append(Need(query: .alarms, priority: .nodes, pace: Pace(interval: tick)))
@@ -124,14 +124,15 @@ struct Survey: Sendable {
 
     private func pace(of source: Source, isEarly: Bool, isEmbedded: Bool) -> Pace {
         guard !absent.contains(source) else { return Pace(interval: Self.absentInterval) }
-        let usual = max(
-            tick, (source.interval * (options.patience / Diagnosis.defaultPatience)).rounded(.down, to: tick))
+        let scaledInterval = source.interval * (options.patience / Diagnosis.defaultPatience)
+        let usualInterval = max(tick, scaledInterval.rounded(.down, to: tick))
         var pace =
             source.interval < Self.settingsInterval
             ? Pace(
-                interval: isEarly ? tick : usual, costFactor: Self.costFactors.figures,
+                interval: isEarly ? tick : usualInterval, costFactor: Self.costFactors.figures,
                 maxInterval: Self.maxFiguresInterval)
-            : Pace(interval: usual, costFactor: Self.costFactors.settings, maxInterval: Self.maxSettingsInterval)
+            : Pace(
+                interval: usualInterval, costFactor: Self.costFactors.settings, maxInterval: Self.maxSettingsInterval)
         if isEmbedded { pace.interval = tick }
         if options.isHurried || source == .queues { pace.costFactor = Self.costFactors.urgent }
         return pace
@@ -152,7 +153,7 @@ struct Survey: Sendable {
         let source = lists.first { $0.value.query == query }?.key
         if let source { readAt[source] = now }
         guard source != nil || query == .alarms || objects.admitted.contains(query) else { return }
-        guard source != .queues || !isDivided else {
+        if source == .queues, isDivided {
             return tell(.failed(.queues, reason: "the nodes behind this address give conflicting answers"), at: now)
         }
         let readings = answer.readings
@@ -204,11 +205,12 @@ struct Survey: Sendable {
     /// Brings the problems of a state up to date with its figures.
     mutating func evaluate(_ state: inout MonitorState, _ scheduler: Scheduler, at now: Duration) {
         tellOfCluster(state, at: now)
-        let late = state.isPaused ? overdue : Source.allCases.filter { isOverdue($0, scheduler, at: now) }
-        if late != exchange(&overdue, with: late) { tell(.overdue(late), at: now) }
-        let shown = state.backlogs
-        if shown != exchange(&backlogs, with: shown) { tell(.backlogs(shown), at: now) }
-        let isDue = !state.isPaused && now >= min(nextEvaluation, evaluatedAt.rounded(.down, to: tick) + tick)
+        let overdueSources = state.isPaused ? overdue : Source.allCases.filter { isOverdue($0, scheduler, at: now) }
+        if overdueSources != exchange(&overdue, with: overdueSources) { tell(.overdue(overdueSources), at: now) }
+        let shownBacklogs = state.backlogs
+        if shownBacklogs != exchange(&backlogs, with: shownBacklogs) { tell(.backlogs(shownBacklogs), at: now) }
+        let nextTick = evaluatedAt.rounded(.down, to: tick) + tick
+        let isDue = !state.isPaused && now >= min(nextEvaluation, nextTick)
         guard hasNews || isDue else { return }
         hasNews = false
         evaluatedAt = now
@@ -225,8 +227,8 @@ struct Survey: Sendable {
         // A refusal is an answer, and is reported as such.
         if let error = slot.error { return error.isTemporary }
         guard let readAt = readAt[source] else {
-            return slot.isInFlight
-                && slot.sentAt.map { now > scheduler.expiry(ofAnswerAt: $0, interval: .zero) + Self.grace } == true
+            guard slot.isInFlight, let sentAt = slot.sentAt else { return false }
+            return now > scheduler.expiry(ofAnswerAt: sentAt, interval: .zero) + Self.grace
         }
         let interval = scheduler.interval(of: query, at: pace)
         return now > scheduler.expiry(ofAnswerAt: readAt, interval: interval) + Self.grace
@@ -234,8 +236,8 @@ struct Survey: Sendable {
 
     /// Tells the diagnosis what kind of broker this is. Call this before passing it any list.
     mutating func meet(_ broker: EndpointCapabilities, at now: Duration) {
-        let new = BrokerTraits(broker)
-        if new != exchange(&traits, with: new) { tell(.broker(new), at: now) }
+        let newTraits = BrokerTraits(broker)
+        if newTraits != exchange(&traits, with: newTraits) { tell(.broker(newTraits), at: now) }
     }
 
     private mutating func tellOfCluster(_ state: MonitorState, at now: Duration) {
@@ -290,11 +292,12 @@ extension MonitorState {
     /// The backlogs of the loaded queues, so that the text of a problem can quote their current figures.
     fileprivate var backlogs: [Backlog] {
         guard !queues.isStale else { return [] }
-        let troubled = Set(problems.open.map(\.subject.id))
+        let troubledIDs = Set(problems.open.map(\.subject.id))
         let selected = queue.isStale ? [] : [queue.value].compactMap { $0 }
-        let loaded = (queues.value?.items ?? []) + (counted?.offPage ?? []) + selected
-        return loaded.filter { $0.messagesReady != nil }.filter { $0.messages != 0 || troubled.contains($0.id) }
-            .map { Backlog($0, growth: history.trend(of: $0.id)?.rate) }
+        let loadedQueues = (queues.value?.items ?? []) + (counted?.offPage ?? []) + selected
+        let queuesWithCounts = loadedQueues.filter { $0.messagesReady != nil }
+        let relevantQueues = queuesWithCounts.filter { $0.messages != 0 || troubledIDs.contains($0.id) }
+        return relevantQueues.map { Backlog($0, growth: history.trend(of: $0.id)?.rate) }
     }
 }
 

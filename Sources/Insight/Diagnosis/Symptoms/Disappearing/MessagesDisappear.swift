@@ -79,8 +79,8 @@ struct UnreadMessages: Sendable {
         // The samples cannot show a backlog that lasts for less than the time between two of them.
         guard ttl > queue.facts.lag else { return true }
         let publishedWithinTTL = queue.published.rate(over: min(ttl, queue.history.span)) * ttl
-        let longest = queue.ready.values(from: period).max() ?? 0
-        return Double(longest) >= minBacklogShare * publishedWithinTTL
+        let largestBacklog = queue.ready.values(from: period).max() ?? 0
+        return Double(largestBacklog) >= minBacklogShare * publishedWithinTTL
     }
 }
 
@@ -131,8 +131,9 @@ struct RejectedMessages: Sendable {
             let limit = queue.record.info?.deliveryLimit ?? queue.rules.deliveryLimit(on: facts.observed.capabilities),
             limit > 0
         else { return nil }
-        return queue.history.map(\.redelivered).rate(over: facts.periods.trend) >= rate * Double(limit) / 2
-            ? limit : nil
+        let redeliveryRate = queue.history.map(\.redelivered).rate(over: facts.periods.trend)
+        let rateIfAllReachedLimit = rate * Double(limit)
+        return redeliveryRate >= rateIfAllReachedLimit / 2 ? limit : nil
     }
 
     /// The share of rejected messages of which a framework has kept no copy. A polling worker publishes a copy to its
@@ -144,20 +145,20 @@ struct RejectedMessages: Sendable {
         for exchange in facts.frameworkExchanges[queue.id.vhost.exact] ?? [] {
             guard let profile = FrameworkProfile.recognizing(exchange.info.name, as: .retryExchange) else { continue }
             let neighbours = facts.queues.filter { $0.id.vhost.exact == queue.id.vhost.exact }
-            let polled = neighbours.filter(\.isPolled)
+            let polledQueues = neighbours.filter(\.isPolled)
             let copies =
                 [exchange.history.map(\.published)] + neighbours.filter { $0.role == .deadLetters }.map(\.published)
             func missingShare(counting count: (Timeline<Int>) -> Int) -> Double {
-                let rejected = polled.reduce(0) { $0 + count($1.history.map(\.discarded)) }
-                let missing = copies.reduce(rejected) { $0 - count($1) }
-                let jitter = polled.reduce(0) { $0 + $1.delivered.change(over: facts.comparableTime) }
-                return missing > jitter && rejected > 0 ? Double(missing) / Double(rejected) : 0
+                let rejectedCount = polledQueues.reduce(0) { $0 + count($1.history.map(\.discarded)) }
+                let missingCount = copies.reduce(rejectedCount) { $0 - count($1) }
+                let jitter = polledQueues.reduce(0) { $0 + $1.delivered.change(over: facts.comparableTime) }
+                return missingCount > jitter && rejectedCount > 0 ? Double(missingCount) / Double(rejectedCount) : 0
             }
             // Deleting an error queue also deletes its count, so the last few minutes must show the loss too.
-            let inAll = missingShare { $0.last ?? 0 }
+            let overallShare = missingShare { $0.last ?? 0 }
             let canCompare = copies.allSatisfy { $0.span >= facts.periods.long }
-            let lately = canCompare ? missingShare { $0.change(over: facts.periods.long) } : inAll
-            return (min(inAll, lately), profile.name)
+            let recentShare = canCompare ? missingShare { $0.change(over: facts.periods.long) } : overallShare
+            return (min(overallShare, recentShare), profile.name)
         }
         return nil
     }
@@ -169,10 +170,10 @@ struct RejectedMessages: Sendable {
         let period = queue.facts.periods.trend
         let targets = queue.deadLetterTargets
         let discarded = queue.history.map(\.discarded)
-        let haveGotNothing = targets.allSatisfy {
+        let areTargetsUnchanged = targets.allSatisfy {
             $0.role == .deadLetters && !$0.rules.limitsLength && $0.history.unchangedFor >= period
         }
-        guard queue.rules.deadLetterKey == nil, !targets.isEmpty, haveGotNothing, discarded.rises(over: period),
+        guard queue.rules.deadLetterKey == nil, !targets.isEmpty, areTargetsUnchanged, discarded.rises(over: period),
             discarded.change(over: period) >= minUnrouted
         else { return nil }
         return .noRoute(exchange: queue.rules.deadLetterExchange ?? "", key: nil)

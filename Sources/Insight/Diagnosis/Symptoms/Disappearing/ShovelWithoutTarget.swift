@@ -21,14 +21,15 @@ struct ShovelWithoutTarget: ProblemRule {
             // shovel that was already running at startup needs less time, because the queues are then read on every
             // refresh.
             let ranFromStart = facts.watched - runningFor < facts.lag
-            guard runningFor >= (ranFromStart ? facts.lag : facts.periods.recent), let destination = shovel.destination,
+            let minRunningTime = ranFromStart ? facts.lag : facts.periods.recent
+            guard runningFor >= minRunningTime, let destination = shovel.destination,
                 facts.targets(of: shovel) == []
             else { return nil }
             let source = facts.source(of: shovel)
             let isStuck = destination.isQueue && record.info.pending ?? 0 > 0
-            let moved = max(
+            let movedCount = max(
                 record.forwarded.change(over: facts.patience), source?.settled.change(over: facts.patience) ?? 0)
-            guard isStuck || moved > 0 else { return nil }
+            guard isStuck || movedCount > 0 else { return nil }
             let exchange = BrokerObject(
                 .exchange, destination.isQueue ? "" : destination.id.name, in: destination.id.vhost)
             return Self(destination: destination, isStuck: isStuck).detection(

@@ -17,21 +17,24 @@ struct StreamDuplicates: ProblemRule {
     let stored: Int
 
     static func find(in facts: Facts) -> [Detection] {
-        facts.observed.streamPublishers.values.sorted { $0.info.reference ?? "" < $1.info.reference ?? "" }.compactMap {
-            publisher, confirmed in
-            guard let record = facts.observed.queues[publisher.queue], let stored = record.latest?.total else {
+        let publishers = facts.observed.streamPublishers.values.sorted {
+            ($0.info.reference ?? "") < ($1.info.reference ?? "")
+        }
+        return publishers.compactMap { publisher, confirmed in
+            guard let record = facts.observed.queues[publisher.queue], let storedCount = record.latest?.total else {
                 return nil
             }
-            let still = stillTime(of: record, facts)
-            let earlier = facts.problem(kind, of: .queue(publisher.queue))?.cause as? Self
-            let window = min(earlier?.stored == stored ? .infinity : still, confirmed.span)
+            let unchangedFor = stillTime(of: record, facts)
+            let earlierCause = facts.problem(kind, of: .queue(publisher.queue))?.cause as? Self
+            let isUnchangedSinceReported = earlierCause?.stored == storedCount
+            let window = isUnchangedSinceReported ? confirmed.span : min(unchangedFor, confirmed.span)
             guard window >= facts.scaled(resendTime), confirmed.rises(over: min(window, facts.periods.trend)) else {
                 return nil
             }
             let cause = Self(
                 client: facts.client(of: publisher.connection, in: publisher.queue.vhost),
                 name: publisher.reference ?? "",
-                perSecond: confirmed.rate(over: window), stored: stored)
+                perSecond: confirmed.rate(over: window), stored: storedCount)
             return cause.detection(.critical, .queue(publisher.queue), lasted: window, chart: (.publishes, confirmed))
         }
     }

@@ -55,30 +55,31 @@ struct Unroutable: ProblemRule {
         }
         // The exchanges must have been listed twice to show which one is at fault.
         let hasWaited = window > facts.periods.recent && facts.watched > facts.lag && !awaitsExchanges(facts)
-        let seenOnce = exchanges.filter { $0.history.span == 0 }
-        let mayBeOptional = seenOnce.contains { isOptional($0.info, facts) }
+        let exchangesListedOnce = exchanges.filter { $0.history.span == 0 }
+        let mayBeOptional = exchangesListedOnce.contains { isOptional($0.info, facts) }
         let canReportUnattributed = hasWaited && !mayBeOptional
-        guard seenOnce.isEmpty || canReportUnattributed else { return [] }
-        let suspects = exchanges.filter { $0.history.map(\.published).change(over: window) > 0 }.map {
+        guard exchangesListedOnce.isEmpty || canReportUnattributed else { return [] }
+        let activeExchanges = exchanges.filter { $0.history.map(\.published).change(over: window) > 0 }
+        var suspects = activeExchanges.map {
             Suspect(exchange: $0, missing: $0.unrouted.rate(over: window), isOptional: isOptional($0.info, facts))
-        }.sorted { ($0.missing, $0.exchange.info.id) > ($1.missing, $1.exchange.info.id) }
-        let intended = suspects.filter(\.isOptional).reduce(0) { $0 + $1.missing }
-        let others = suspects.filter { !$0.isOptional }
-        let worst = others.first { $0.missing >= blamedShare * (rate - intended) }
+        }
+        suspects.sort { ($0.missing, $0.exchange.info.id) > ($1.missing, $1.exchange.info.id) }
+        let intendedRate = suspects.filter(\.isOptional).reduce(0) { $0 + $1.missing }
+        let requiredSuspects = suspects.filter { !$0.isOptional }
+        let worstSuspect = requiredSuspects.first { $0.missing >= blamedShare * (rate - intendedRate) }
         // The vhosts and the exchanges are read at different moments, which distorts their difference less over a
         // longer time. So the excess must also show over the longest available period.
-        let optional = suspects.filter(\.isOptional).map(\.exchange)
-        let longest = min(optional.map(\.history.span).min() ?? window, facts.periods.history)
-        let exceedsIntended = [window, longest].allSatisfy { period in
-            let intended = optional.reduce(0) { $0 + $1.unrouted.rate(over: period) }
-            return counter.rate(over: period) > besideIntended.ofVhost * intended
+        let optionalExchanges = suspects.filter(\.isOptional).map(\.exchange)
+        let longestPeriod = min(optionalExchanges.map(\.history.span).min() ?? window, facts.periods.history)
+        let exceedsIntended = [window, longestPeriod].allSatisfy { period in
+            let intendedRate = optionalExchanges.reduce(0) { $0 + $1.unrouted.rate(over: period) }
+            return counter.rate(over: period) > besideIntended.ofVhost * intendedRate
         }
-        let hasUnintendedLoss = exceedsIntended && !others.isEmpty
-        let mayBeOther = intended == 0 || hasUnintendedLoss
-        let showsInVhost = mayBeOther && !areAllIntended(counter, among: exchanges, facts)
-        let showsInExchange = worst.map { suspect in
-            let isSteady = facts.steadyRate(of: suspect.exchange.unrouted, slack: { _ in toleratedMessages }) != nil
-            return isSteady && suspect.missing > besideIntended.ofExchange * intended
+        let hasUnintendedLoss = exceedsIntended && !requiredSuspects.isEmpty
+        let mayBeUnintended = intendedRate == 0 || hasUnintendedLoss
+        let showsInVhost = mayBeUnintended && !areAllIntended(counter, among: exchanges, facts)
+        let showsInExchange = worstSuspect.map { suspect in
+            losesSteadily(suspect, facts) && suspect.missing > besideIntended.ofExchange * intendedRate
                 && suspect.exchange.history.span >= facts.periods.recent
         }
         guard showsInVhost || showsInExchange == true else { return [] }
@@ -102,16 +103,17 @@ struct Unroutable: ProblemRule {
                 lasted: counter.risingFor(atRate: rate, minGap: window / 2), chart: (.unroutable, counter))
         }
         // Each exchange is a problem of its own, so that muting one hides no other.
-        let leaking = others.filter { suspect in
-            suspect.exchange.info.id == worst?.exchange.info.id
-                || facts.steadyRate(of: suspect.exchange.unrouted, slack: { _ in toleratedMessages }) != nil
+        let leakingSuspects = requiredSuspects.filter { suspect in
+            suspect.exchange.info.id == worstSuspect?.exchange.info.id
+                || losesSteadily(suspect, facts)
         }
-        guard leaking.count <= 1 else {
-            return leaking.map { detection($0.exchange.info, perSecond: $0.missing, namesClients: false) }
+        guard leakingSuspects.count <= 1 else {
+            return leakingSuspects.map { detection($0.exchange.info, perSecond: $0.missing, namesClients: false) }
         }
-        let blamed = leaking.first ?? (others.count == 1 ? others[0] : nil)
+        let culprit = leakingSuspects.first ?? (requiredSuspects.count == 1 ? requiredSuspects[0] : nil)
         return [
-            detection(blamed?.exchange.info, perSecond: max(rate - intended, blamed?.missing ?? 0), namesClients: true)
+            detection(
+                culprit?.exchange.info, perSecond: max(rate - intendedRate, culprit?.missing ?? 0), namesClients: true)
         ]
     }
 
@@ -123,21 +125,25 @@ struct Unroutable: ProblemRule {
     ) -> Bool {
         // For other brokers, the total of a vhost begins with the first reading.
         guard facts.observed.broker?.isRabbitMQ == true else { return false }
-        let optional = exchanges.filter { isOptional($0.info, facts) }
-        let intended = optional.reduce(0) { $0 + max(0, $1.unrouted.last ?? 0) }
-        guard intended > 0, let listedAt = optional.map(\.history.end).min() else { return false }
+        let optionalExchanges = exchanges.filter { isOptional($0.info, facts) }
+        let intendedDrops = optionalExchanges.reduce(0) { $0 + max(0, $1.unrouted.last ?? 0) }
+        guard intendedDrops > 0, let listedAt = optionalExchanges.map(\.history.end).min() else { return false }
         let droppedBefore = dropped.value(ago: dropped.end - listedAt + facts.lag) ?? 0
-        return droppedBefore <= intended + toleratedMessages
+        return droppedBefore <= intendedDrops + toleratedMessages
     }
 
     /// The vhosts that have unroutable messages while the exchanges have been read only once. A second reading is
     /// needed to find the exchange at fault.
     static func doubts(in facts: Facts) -> [Doubt] {
         guard awaitsExchanges(facts) else { return [] }
-        let losing = facts.observed.vhosts.values.filter {
+        let vhostsWithLosses = facts.observed.vhosts.values.filter {
             $0.history.map(\.unroutable).change(over: facts.patience) > 0
         }
-        return losing.map { Doubt(subject: BrokerObject(.vhost, $0.info.name), lists: [.exchanges]) }
+        return vhostsWithLosses.map { Doubt(subject: BrokerObject(.vhost, $0.info.name), lists: [.exchanges]) }
+    }
+
+    private static func losesSteadily(_ suspect: Suspect, _ facts: Facts) -> Bool {
+        facts.steadyRate(of: suspect.exchange.unrouted, slack: { _ in toleratedMessages }) != nil
     }
 
     private static func awaitsExchanges(_ facts: Facts) -> Bool {
@@ -173,8 +179,10 @@ struct Unroutable: ProblemRule {
         let bind = Remedy(
             hasBindings == nil ? nil : .bind, "Bind a queue for their routing key, or correct the key in the publisher."
         )
-        let keep = Remedy("Give the exchange an alternate exchange, which keeps such messages and shows their keys.")
-        return [bind, keep] + (mayBeIntended ? [Remedy("If no consumer needs these messages, mute this problem.")] : [])
+        let addAlternateExchange = Remedy(
+            "Give the exchange an alternate exchange, which keeps such messages and shows their keys.")
+        return [bind, addAlternateExchange]
+            + (mayBeIntended ? [Remedy("If no consumer needs these messages, mute this problem.")] : [])
     }
 }
 

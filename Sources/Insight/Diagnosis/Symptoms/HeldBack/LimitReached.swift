@@ -19,26 +19,31 @@ struct LimitReached: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         let observed = facts.observed
         let connections = observed.connections.values.map(\.info)
-        func used(_ limit: LimitInfo, of owner: (ConnectionInfo) -> String?) -> Int {
+        func usage(_ limit: LimitInfo, of owner: (ConnectionInfo) -> String?) -> Int {
             if limit.name == LimitInfo.queues {
                 return observed.queues.ids.count { $0.vhost.exact == limit.owner.exact }
             }
-            let own = connections.filter { owner($0).exact == limit.owner.exact }
-            return limit.name == LimitInfo.channels ? own.reduce(0) { $0 + $1.channels.asCount } : own.count
+            let ownedConnections = connections.filter { owner($0).exact == limit.owner.exact }
+            return limit.name == LimitInfo.channels
+                ? ownedConnections.reduce(0) { $0 + $1.channels.asCount } : ownedConnections.count
         }
         // A limit of 0 closes a vhost or a user on purpose.
-        let vhosts = observed.limits.vhosts.filter { $0.value > 0 && used($0, of: \.vhost) >= $0.value }.map {
+        let vhostLimits = observed.limits.vhosts.filter { $0.value > 0 && usage($0, of: \.vhost) >= $0.value }.map {
             ($0, BrokerObject(.vhost, $0.owner))
         }
-        let users = observed.limits.users.filter { $0.value > 0 && used($0, of: \.user) >= $0.value }.map {
+        let userLimits = observed.limits.users.filter { $0.value > 0 && usage($0, of: \.user) >= $0.value }.map {
             ($0, BrokerObject(.user, $0.owner))
         }
-        let full = connections.filter {
-            $0.channelMax ?? 0 >= minChannelLimit && $0.channels ?? 0 >= $0.channelMax ?? 0
-        }.map {
+        let fullConnections = connections.filter { connection in
+            let channelLimit = connection.channelMax ?? 0
+            return channelLimit >= minChannelLimit && (connection.channels ?? 0) >= channelLimit
+        }
+        let channelLimits = fullConnections.map {
             (LimitInfo(owner: $0.name, name: "channel_max", value: $0.channelMax ?? 0), Client($0).object)
         }
-        return (vhosts + users + full).map { Self(name: $0.name, limit: $0.value).detection(.warning, $1, lasted: 0) }
+        return (vhostLimits + userLimits + channelLimits).map { limit, subject in
+            Self(name: limit.name, limit: limit.value).detection(.warning, subject, lasted: 0)
+        }
     }
 
     private var noun: String {

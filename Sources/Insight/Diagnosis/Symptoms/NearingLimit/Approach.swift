@@ -36,9 +36,11 @@ struct Approach: Sendable {
         let closeFor = levels.duration { $0 >= closeFrom }
         let isClose = level >= closeFrom && closeFor >= min(Self.minCloseTime, levels.span)
         let trend = Self.periods.lazy.compactMap { period -> (rate: Double, period: Seconds)? in
-            let goesOn = period == earlier?.period && levels.change(over: period / 3) > 0
-            let rate = Self.rate(of: levels, over: period) ?? (goesOn ? levels.rate(over: period) : 0)
-            return rate > 0 && Double(room) / rate <= Self.reach * period ? (rate, period) : nil
+            let continuesEarlierTrend = period == earlier?.period && levels.change(over: period / 3) > 0
+            let rate = Self.rate(of: levels, over: period) ?? (continuesEarlierTrend ? levels.rate(over: period) : 0)
+            guard rate > 0 else { return nil }
+            let secondsToLimit = Double(room) / rate
+            return secondsToLimit <= Self.reach * period ? (rate, period) : nil
         }.first
         guard trend != nil || isClose || room <= 0 else { return nil }
         perSecond = room > 0 ? trend?.rate : nil
@@ -49,14 +51,16 @@ struct Approach: Sendable {
     /// The rise per second; nil unless the troughs rise, and the level is still rising and higher than it has been before.
     private static func rate(of levels: Timeline<Int>, over period: Seconds) -> Double? {
         let troughs = levels.valuesByThird(over: period).compactMap { $0.min() }
-        guard let first = troughs.first, let latest = troughs.last, let level = levels.last, latest > first else {
+        guard let firstTrough = troughs.first, let latestTrough = troughs.last, let level = levels.last,
+            latestTrough > firstTrough
+        else {
             return nil
         }
-        let minStep = minStepShare * Double(latest - first)
-        guard zip(troughs, troughs.dropFirst()).allSatisfy({ Double($1 - $0) >= minStep }),
-            Double(level - latest) >= minStep,
-            level > levels.values(from: levels.span, to: period).max() ?? .min
-        else { return nil }
+        let minStep = minStepShare * Double(latestTrough - firstTrough)
+        let troughsRiseSteadily = zip(troughs, troughs.dropFirst()).allSatisfy { Double($1 - $0) >= minStep }
+        guard troughsRiseSteadily, Double(level - latestTrough) >= minStep else { return nil }
+        let earlierPeak = levels.values(from: levels.span, to: period).max() ?? .min
+        guard level > earlierPeak else { return nil }
         return levels.rate(over: period)
     }
 

@@ -23,10 +23,9 @@ struct ChannelLeak: ProblemRule {
             let counts = connection.channels
             guard let count = counts.last, count >= minChannels else { return nil }
             let client = Client(connection.info)
-            let lasts = facts.isOpen(kind, client.object) && counts.change(over: facts.periods.trend) >= 0
-            guard let rate = facts.leakRate(of: counts) ?? (lasts ? counts.rate(over: facts.periods.trend) : nil) else {
-                return nil
-            }
+            let isStillLeaking = facts.isOpen(kind, client.object) && counts.change(over: facts.periods.trend) >= 0
+            let ongoingRate = isStillLeaking ? counts.rate(over: facts.periods.trend) : nil
+            guard let rate = facts.leakRate(of: counts) ?? ongoingRate else { return nil }
             guard !usesItsChannels(connection, facts) else { return nil }
             return Self(
                 client: client, channels: count, perSecond: rate,
@@ -41,11 +40,13 @@ struct ChannelLeak: ProblemRule {
     /// The connections with the most channels, until it is clear whether their number keeps rising.
     static func connectionsInDoubt(_ facts: Facts) -> [Observations.Connection] {
         guard facts.watched < facts.patience else { return [] }
-        let large = facts.observed.connections.values.filter {
+        let candidates = facts.observed.connections.values.filter {
             $0.channels.last ?? 0 >= minChannels && !usesItsChannels($0, facts)
         }
-        let largest = large.sorted { ($0.channels.last ?? 0, $0.info.name) > ($1.channels.last ?? 0, $1.info.name) }
-        return largest.prefix(maxConnectionsInDoubt).filter { connection in
+        let largestFirst = candidates.sorted {
+            ($0.channels.last ?? 0, $0.info.name) > ($1.channels.last ?? 0, $1.info.name)
+        }
+        return largestFirst.prefix(maxConnectionsInDoubt).filter { connection in
             let counts = connection.channels
             let hasStopped = counts.unchangedFor >= facts.lag || counts.notFallenFor < counts.span
             let hasShownTrend = counts.rows.count > Timeline<Int>.minChangesForTrend && counts.span >= facts.lag
@@ -56,7 +57,9 @@ struct ChannelLeak: ProblemRule {
     /// Whether at least half of the connection's channels have a consumer. Such a client, for example a service with a
     /// consumer for each of many tenants, is not leaking channels.
     private static func usesItsChannels(_ connection: Observations.Connection, _ facts: Facts) -> Bool {
-        facts.consumingChannels[connection.info.name] ?? 0 >= (connection.channels.last ?? 0) / 2
+        let consumingCount = facts.consumingChannels[connection.info.name] ?? 0
+        let channelCount = connection.channels.last ?? 0
+        return consumingCount >= channelCount / 2
     }
 
     var clients: [Client] { [client] }
@@ -90,12 +93,14 @@ extension Facts {
     /// A pool that fills at startup also grows, but stops within a minute. So a short window is enough only if the
     /// count is so large that it must have been growing at this rate for much longer.
     func leakRate(of counts: Timeline<Int>) -> Double? {
-        let short = counts.span >= lag && counts.span < patience ? [counts.span] : []
-        return (short + periods.all.dropFirst()).lazy.compactMap { window in
+        let shortWindows = counts.span >= lag && counts.span < patience ? [counts.span] : []
+        return (shortWindows + periods.all.dropFirst()).lazy.compactMap { window in
             // In a short window, one late reading can leave a third of the window without a change. So also accept a
             // count that has risen with each change.
-            let steady = counts.growth(over: window) ?? (window < self.patience ? counts.growthAtEachChange : nil)
-            guard let growth = steady, growth >= Self.minLeaked, counts.unchangedFor < window / 3 else { return nil }
+            let steadyGrowth = counts.growth(over: window) ?? (window < self.patience ? counts.growthAtEachChange : nil)
+            guard let growth = steadyGrowth, growth >= Self.minLeaked, counts.unchangedFor < window / 3 else {
+                return nil
+            }
             let hasGrownForLong = Double(counts.last ?? 0) * window >= Double(growth) * self.periods.trend
             guard window >= self.periods.trend || hasGrownForLong else { return nil }
             return counts.rate(over: window)

@@ -18,45 +18,55 @@ struct ConnectionLeak: ProblemRule {
     let perSecond: Double
 
     static func find(in facts: Facts) -> [Detection] {
-        let busy = Set(
-            facts.observed.channels.values.filter {
-                $0.info.consumerCount ?? 0 > 0 || $0.history.map(\.published).change(over: facts.patience) > 1
-            }
-            .compactMap(\.info.connectionName))
-        // MQTT and stream clients have no channels, so there is no way to tell whether they are idle.
-        let idle = facts.observed.connections.values.map(\.info).filter {
-            $0.protocol?.hasSuffix("0-9-1") != false && !busy.contains($0.name)
+        let busyChannels = facts.observed.channels.values.filter {
+            ($0.info.consumerCount ?? 0) > 0 || $0.history.map(\.published).change(over: facts.patience) > 1
         }
-        let groups = Dictionary(grouping: idle) {
+        let busyConnections = Set(busyChannels.compactMap(\.info.connectionName))
+        // MQTT and stream clients have no channels, so there is no way to tell whether they are idle.
+        let idleConnections = facts.observed.connections.values.map(\.info).filter {
+            $0.protocol?.hasSuffix("0-9-1") != false && !busyConnections.contains($0.name)
+        }
+        let groups = Dictionary(grouping: idleConnections) {
             [$0.vhost, $0.user, $0.peerHost, $0.client.given.map { NamePattern($0)?.text ?? $0 }]
         }
-        return groups.values.filter { $0.count >= minConnections && facts.has(.channels) }.compactMap { group in
-            let listedAt = facts.wallClock + (facts.observed.readAt[.connections] ?? 0)
-            let ages = group.compactMap { $0.connectedAt.map { listedAt - Seconds(milliseconds: $0) } }.sorted()
-            guard let newest = group.max(by: { $0.connectedAt ?? 0 < $1.connectedAt ?? 0 }), let oldest = ages.last
-            else { return nil }
-            let names = Set(group.map(\.client.given))
-            let name = names.count == 1 ? newest.client.given : newest.client.given.flatMap { NamePattern($0)?.text }
-            let subject = BrokerObject(
-                .connection, name ?? "\(newest.user ?? "")@\(newest.peerHost ?? "")", in: newest.vhost ?? "")
-            // A leak opens connections in each third of a window, whereas a pool opens them all at once.
-            let window = facts.periods.forTrends.first { window in
-                let hasOneInEachThird = (0..<3).allSatisfy { third in
-                    ages.contains { Int(max(0, $0 - ages[0]) * 3 / window) == third }
-                }
-                let isStillOpening = ages[0] < window / 3 + facts.lag
-                return hasOneInEachThird && isStillOpening && oldest >= window
+        let largeGroups = groups.values.filter { $0.count >= minConnections && facts.has(.channels) }
+        return largeGroups.compactMap { detection(of: $0, facts) }
+    }
+
+    /// Checks a group of idle connections that have the same vhost, user, host and pattern of client name.
+    private static func detection(of group: [ConnectionInfo], _ facts: Facts) -> Detection? {
+        let listedAt = facts.wallClock + (facts.observed.readAt[.connections] ?? 0)
+        let ages = group.compactMap { $0.connectedAt.map { listedAt - Seconds(milliseconds: $0) } }.sorted()
+        guard let newestConnection = group.max(by: { $0.connectedAt ?? 0 < $1.connectedAt ?? 0 }),
+            let oldestAge = ages.last
+        else { return nil }
+        let names = Set(group.map(\.client.given))
+        let name =
+            names.count == 1
+            ? newestConnection.client.given : newestConnection.client.given.flatMap { NamePattern($0)?.text }
+        let subject = BrokerObject(
+            .connection, name ?? "\(newestConnection.user ?? "")@\(newestConnection.peerHost ?? "")",
+            in: newestConnection.vhost ?? "")
+        // A leak opens connections in each third of a window, whereas a pool opens them all at once.
+        let window = facts.periods.forTrends.first { window in
+            let hasOneInEachThird = (0..<3).allSatisfy { third in
+                ages.contains { Int(max(0, $0 - ages[0]) * 3 / window) == third }
             }
-            guard window != nil || facts.isOpen(kind, subject) else { return nil }
-            let span = window ?? facts.periods.trend
-            let owners = newest.user.map { [BrokerObject(.user, $0)] } ?? []
-            let vhost = [BrokerObject(.vhost, newest.vhost ?? "")].filter { facts.isOpen(.limitReached, $0) }
-            return Self(
-                user: newest.user, host: newest.peerHost, connections: group.count,
-                perSecond: Double(ages.count { $0 <= span }) / span
-            )
-            .detection(.warning, subject, with: [Client(newest).object] + owners + vhost, lasted: oldest)
+            let isStillOpening = ages[0] < window / 3 + facts.lag
+            return hasOneInEachThird && isStillOpening && oldestAge >= window
         }
+        guard window != nil || facts.isOpen(kind, subject) else { return nil }
+        let span = window ?? facts.periods.trend
+        let owners = newestConnection.user.map { [BrokerObject(.user, $0)] } ?? []
+        let limitedVhosts = [BrokerObject(.vhost, newestConnection.vhost ?? "")].filter {
+            facts.isOpen(.limitReached, $0)
+        }
+        return Self(
+            user: newestConnection.user, host: newestConnection.peerHost, connections: group.count,
+            perSecond: Double(ages.count { $0 <= span }) / span
+        )
+        .detection(
+            .warning, subject, with: [Client(newestConnection).object] + owners + limitedVhosts, lasted: oldestAge)
     }
 
     var size: Double { perSecond }

@@ -24,14 +24,14 @@ struct ConsumerTimeout: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             // Keep the earlier problem open between a timeout and the next delivery, when no consumer holds a message.
-            let earlier = facts.problem(kind, of: queue.object)?.cause as? Self
-            let isBetween =
-                earlier != nil && queue.latest.total > 0 && queue.settled.change(over: facts.patience) == 0
+            let earlierCause = facts.problem(kind, of: queue.object)?.cause as? Self
+            let isBetweenDeliveries =
+                earlierCause != nil && queue.latest.total > 0 && queue.settled.change(over: facts.patience) == 0
                 && queue.history.map { $0.unacked > 0 }.unchangedFor < facts.patience
-            return (Self(queue) ?? (isBetween ? earlier : nil)).map {
-                $0.detection(
-                    .warning, queue.object, lasted: $0.heldSeconds, chart: (.unacked, queue.history.map(\.unacked)))
-            }
+            let continuedCause = isBetweenDeliveries ? earlierCause : nil
+            guard let cause = Self(queue) ?? continuedCause else { return nil }
+            return cause.detection(
+                .warning, queue.object, lasted: cause.heldSeconds, chart: (.unacked, queue.history.map(\.unacked)))
         }
     }
 
@@ -42,18 +42,19 @@ struct ConsumerTimeout: ProblemRule {
             return nil
         }
         // After a timeout the same message is delivered again, so the count of deliveries no longer tells its age.
-        let waited = min(queue.settled.unchangedFor, queue.total.duration { $0 > 0 })
+        let secondsWithoutAck = min(queue.settled.unchangedFor, queue.total.duration { $0 > 0 })
         let redelivered = queue.history.map(\.redelivered)
-        let wasRedelivered = waited >= Self.observedShare.ofWait * timeout && redelivered.change(over: waited) > 0
+        let wasRedelivered =
+            secondsWithoutAck >= Self.observedShare.ofWait * timeout && redelivered.change(over: secondsWithoutAck) > 0
         let hadLongPause = redelivered.rows.contains {
-            $0.until - $0.time >= Self.observedShare.ofPause * timeout && $0.until > redelivered.end - waited
+            $0.until - $0.time >= Self.observedShare.ofPause * timeout && $0.until > redelivered.end - secondsWithoutAck
         }
-        let unheldSamples = queue.history.values(from: waited).count { $0.unacked == 0 }
-        let wasAlwaysHeld = unheldSamples <= Self.samplesBetweenDeliveries * Int(waited / timeout + 1)
+        let unheldSamples = queue.history.values(from: secondsWithoutAck).count { $0.unacked == 0 }
+        let wasAlwaysHeld = unheldSamples <= Self.samplesBetweenDeliveries * Int(secondsWithoutAck / timeout + 1)
         hasTimedOut = wasRedelivered && hadLongPause && wasAlwaysHeld
         guard hasTimedOut || stall?.seconds ?? 0 >= Self.nearShare * timeout else { return nil }
         client = consumer.client
-        heldSeconds = hasTimedOut ? waited : stall?.seconds ?? 0
+        heldSeconds = hasTimedOut ? secondsWithoutAck : stall?.seconds ?? 0
         timeoutSeconds = timeout
     }
 

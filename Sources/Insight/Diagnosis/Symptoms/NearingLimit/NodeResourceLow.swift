@@ -68,6 +68,7 @@ struct DiskLow: ProblemRule {
         facts.observed.resources.compactMap { name, node in
             let subject = BrokerObject(.node, name)
             let earlier = facts.problem(kind, of: subject)?.cause as? Self
+            // `Approach` expects a level that rises towards its limit, so the free space is negated.
             guard let gauge = node.latest.disk,
                 let approach = Approach(
                     node.freeDisk.map { -$0 }, limit: -gauge.limit, closeFrom: -gauge.limit - closeRoomBytes,
@@ -82,17 +83,17 @@ struct DiskLow: ProblemRule {
 
     /// Whether streams account for the growth, and their retention will stop it before the limit.
     private static func isWithinRetention(_ approach: Approach, on node: String, _ facts: Facts) -> Bool {
-        let growing = facts.queues(on: node).filter {
+        let growingStreams = facts.queues(on: node).filter {
             $0.record.type == .stream && $0.total.change(over: facts.patience) != 0
         }
-        let bounds = growing.compactMap { stream in
-            stream.rules["max-length-bytes"]?.integerValue.map { retained in
-                let segment = stream.rules["stream-max-segment-size-bytes"]?.integerValue ?? defaultSegmentBytes
-                return Double(retained) + Double(segment)
+        let maxSizes = growingStreams.compactMap { stream in
+            stream.rules["max-length-bytes"]?.integerValue.map { retainedBytes in
+                let segmentBytes = stream.rules["stream-max-segment-size-bytes"]?.integerValue ?? defaultSegmentBytes
+                return Double(retainedBytes) + Double(segmentBytes)
             }
         }
-        let most = bounds.reduce(0, +)
-        return Double(approach.grown) <= most && most < Double(approach.grown + approach.room)
+        let maxTotalBytes = maxSizes.reduce(0, +)
+        return Double(approach.grown) <= maxTotalBytes && maxTotalBytes < Double(approach.grown + approach.room)
     }
 
     var clients: [Client] { use.clients }

@@ -27,26 +27,25 @@ struct QueueFull: ProblemRule {
             let burstWindow = [facts.periods.recent, facts.patience, facts.periods.trend].first {
                 $0 <= queue.soundFor && unread.change(over: $0) > queue.unreadSlack(over: $0)
             }
-            let burst = burstWindow.flatMap {
+            let burstRate = burstWindow.flatMap {
                 queue.published.change(over: $0) >= unread.change(over: $0) ? unread.rate(over: $0) : nil
             }
             // The queue's own counters do not include the dead letters that arrive.
-            let arriving =
+            let deadLetterRate =
                 queue.role == .deadLetters
                 ? queue.failingSources.compactMap { $0.discardRate ?? $0.unreadRate }.reduce(0, +) : 0
-            let rate =
-                queue.unreadRate ?? burst
-                ?? (arriving > 0 && queue.ready.change(over: facts.periods.recent) == 0 ? arriving : nil)
-            let lasted = queue.ready.duration { Double($0) >= sameLengthShare * Double(queue.latest.ready) }
-            let hasStayedFull = queue.latest.ready > 0 && lasted >= facts.periods.recent
-            guard rate != nil || hasStayedFull else { return nil }
+            let overflowsWithDeadLetters = deadLetterRate > 0 && queue.ready.change(over: facts.periods.recent) == 0
+            let overflowRate = queue.unreadRate ?? burstRate ?? (overflowsWithDeadLetters ? deadLetterRate : nil)
+            let fullFor = queue.ready.duration { Double($0) >= sameLengthShare * Double(queue.latest.ready) }
+            let hasStayedFull = queue.latest.ready > 0 && fullFor >= facts.periods.recent
+            guard overflowRate != nil || hasStayedFull else { return nil }
             let cause = Self(
-                limit: limit, perSecond: rate, refuses: queue.rules.refusesWhenFull, fate: queue.deadLetterFate,
+                limit: limit, perSecond: overflowRate, refuses: queue.rules.refusesWhenFull, fate: queue.deadLetterFate,
                 head: queue.head,
                 outPerSecond: queue.isCounted ? queue.delivered.rate(over: facts.patience) : nil)
             return cause.detection(
                 cause.severity(of: queue), queue.object,
-                with: cause.refuses ? [] : cause.fate.objects(in: queue.id.vhost), lasted: lasted,
+                with: cause.refuses ? [] : cause.fate.objects(in: queue.id.vhost), lasted: fullFor,
                 chart: (.ready, queue.ready))
         }
     }

@@ -22,43 +22,40 @@ struct QueueLeak: ProblemRule {
     let client: Client?
 
     static func find(in facts: Facts) -> [Detection] {
-        facts.observed.queues.families.compactMap { family, found in
-            let counts = found.sizes
+        facts.observed.queues.families.compactMap { familyID, family in
+            let counts = family.sizes
             guard let count = counts.last, count >= minQueues else { return nil }
-            let subject = BrokerObject.queue(family)
+            let subject = BrokerObject.queue(familyID)
             let rate = facts.leakRate(of: counts)
-            let isRandom = found.hasRandomNames
+            let isRandom = family.hasRandomNames
             let mayBeAbandoned =
                 isRandom
-                && found.members.count { facts.observed.queues.consumerCount(of: $0) ?? 0 == 0 } >= minAbandoned
+                && family.members.count { facts.observed.queues.consumerCount(of: $0) ?? 0 == 0 } >= minAbandoned
             guard rate != nil || mayBeAbandoned || facts.isOpen(kind, subject) else { return nil }
-            let members = found.members.compactMap(facts.queue)
-            let consumed = members.filter(\.hasConsumers)
+            let members = family.members.compactMap(facts.queue)
+            let consumedQueues = members.filter(\.hasConsumers)
             let owners = Dictionary(
-                grouping: consumed.flatMap { $0.record.consumers ?? [] }.compactMap {
-                    facts.client(of: $0.channelDetails, in: family.vhost)
+                grouping: consumedQueues.flatMap { $0.record.consumers ?? [] }.compactMap {
+                    facts.client(of: $0.channelDetails, in: familyID.vhost)
                 },
                 by: \.connection)
-            let owner =
-                owners.count == 1
-                ? owners.values.first?.first
-                : members.lazy.compactMap { $0.record.owner.flatMap { facts.observed.connections[$0] } }.first.map {
-                    Client($0.info)
-                }
+            // Blame the only connection that consumes these queues, or else the owner of an exclusive one.
+            let owner = owners.count == 1 ? owners.values.first?.first : exclusiveOwner(among: members, facts)
             // One queue per client is normal. So is a queue that expires, or one that is not meant to be consumed.
-            let abandoned = members.count {
+            let abandonedCount = members.count {
                 !$0.hasConsumers && $0.record.rules != nil && $0.rules.expires == nil && $0.role == .work
             }
             let isGrowing = rate != nil || facts.isOpen(kind, subject)
-            let isMostlyAbandoned = abandoned * 2 >= count
-            let hasFewOwners = isRandom && owners.count * queuesPerOwner <= consumed.count
+            let isMostlyAbandoned = abandonedCount * 2 >= count
+            let hasFewOwners = isRandom && owners.count * queuesPerOwner <= consumedQueues.count
             let isUnused = isMostlyAbandoned || hasFewOwners
             let isPiling = isGrowing && isUnused
-            let hasPiledUp = isRandom && abandoned >= minAbandoned
+            let hasPiledUp = isRandom && abandonedCount >= minAbandoned
             guard isPiling || hasPiledUp else { return nil }
-            let vhost = BrokerObject(.vhost, family.vhost)
+            let vhost = BrokerObject(.vhost, familyID.vhost)
             return Self(
-                pattern: family.name, queues: count, perSecond: rate ?? 0, withConsumers: consumed.count, client: owner
+                pattern: familyID.name, queues: count, perSecond: rate ?? 0, withConsumers: consumedQueues.count,
+                client: owner
             )
             .detection(
                 .warning, subject,
@@ -67,15 +64,20 @@ struct QueueLeak: ProblemRule {
         }
     }
 
+    private static func exclusiveOwner(among queues: [QueueFacts], _ facts: Facts) -> Client? {
+        let connections = queues.lazy.compactMap { $0.record.owner.flatMap { facts.observed.connections[$0] } }
+        return connections.first.map { Client($0.info) }
+    }
+
     /// The large groups of similarly named queues that have only grown so far. After a single reading, any group with
     /// random names is suspected of growing.
     static func doubts(in facts: Facts) -> [Doubt] {
-        facts.observed.queues.families.compactMap { family, found in
-            let counts = found.sizes
+        facts.observed.queues.families.compactMap { familyID, family in
+            let counts = family.sizes
             guard counts.last ?? 0 >= minQueues, counts.notFallenFor >= counts.span, counts.unchangedFor < facts.lag
             else { return nil }
-            guard counts.rows.count > 1 || found.hasRandomNames else { return nil }
-            return Doubt(subject: .queue(family), lists: needs)
+            guard counts.rows.count > 1 || family.hasRandomNames else { return nil }
+            return Doubt(subject: .queue(familyID), lists: needs)
         }
     }
 

@@ -14,8 +14,8 @@ struct BusyPolling: ProblemRule {
     let perSecond: Double
 
     static func find(in facts: Facts) -> [Detection] {
-        let polling = facts.observed.channels.values.filter { $0.history.last?.emptyPolls ?? 0 > 0 }
-        return polling.sorted { $0.info.name < $1.info.name }.compactMap { channel in
+        let pollingChannels = facts.observed.channels.values.filter { $0.history.last?.emptyPolls ?? 0 > 0 }
+        return pollingChannels.sorted { $0.info.name < $1.info.name }.compactMap { channel in
             let polls = channel.history.map(\.emptyPolls)
             guard let (rate, _) = facts.steadyRate(of: polls, slack: { Int(minPollsPerSecond * $0) }),
                 let client = facts.client(of: channel.info)

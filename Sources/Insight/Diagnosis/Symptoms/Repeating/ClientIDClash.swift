@@ -20,7 +20,7 @@ struct ClientIDClash: ProblemRule {
     let clientIDs: [String]
 
     static func find(in facts: Facts) -> [Detection] {
-        let clashing = facts.observed.devices.values.filter { info, connectedAt in
+        let clashingDevices = facts.observed.devices.values.filter { info, connectedAt in
             let isOpen =
                 facts.problem(kind, of: BrokerObject(.user, info.user ?? ""))?.objects.contains(Client(info).object)
                 == true
@@ -28,11 +28,11 @@ struct ClientIDClash: ProblemRule {
             guard sinceLastConnection < (isOpen ? facts.periods.trend : facts.patience) else { return false }
             // The readings miss many connections, but some of those that they catch follow each other closely.
             let times = connectedAt.values(from: facts.scaled(period)).map(Seconds.init(milliseconds:))
-            let quick = zip(times, times.dropFirst()).count { $1 - $0 <= facts.periods.recent }
-            let keepsReconnecting = times.count >= minConnections && quick >= minQuickConnections
+            let quickReconnections = zip(times, times.dropFirst()).count { $1 - $0 <= facts.periods.recent }
+            let keepsReconnecting = times.count >= minConnections && quickReconnections >= minQuickConnections
             return isOpen || keepsReconnecting
         }
-        return Dictionary(grouping: clashing) { [$0.info.vhost, $0.info.user] }.values.map { devices in
+        return Dictionary(grouping: clashingDevices) { [$0.info.vhost, $0.info.user] }.values.map { devices in
             let clients = devices.map { Client($0.info) }.sorted { $0.name < $1.name }
             return Self(clientIDs: clients.map(\.name)).detection(
                 .warning, BrokerObject(.user, clients[0].user ?? ""),
@@ -46,8 +46,10 @@ struct ClientIDClash: ProblemRule {
     static func doubts(in facts: Facts) -> [Doubt] {
         let isFirstLook = facts.observed.timeRead(.connections) < facts.lag
         return facts.observed.devices.values.compactMap { info, connectedAt in
-            guard isFirstLook || connectedAt.rows.count > 1, let last = connectedAt.last else { return nil }
-            let age = facts.wallClock + (facts.observed.readAt[.connections] ?? facts.now) - Seconds(milliseconds: last)
+            guard isFirstLook || connectedAt.rows.count > 1, let lastConnectedAt = connectedAt.last else { return nil }
+            let age =
+                facts.wallClock + (facts.observed.readAt[.connections] ?? facts.now)
+                - Seconds(milliseconds: lastConnectedAt)
             let user = BrokerObject(.user, info.user ?? "")
             guard age < facts.periods.recent, !facts.isOpen(kind, user) else { return nil }
             return Doubt(subject: Client(info).object, lists: needs)

@@ -27,57 +27,68 @@ struct ConnectionChurn: ProblemRule {
     let publishesPerSecond: Double?
 
     static func find(in facts: Facts) -> [Detection] {
-        let created = facts.observed.connectionsCreated
-        let rate = created.span > 0 ? created.rate(over: facts.periods.recent) : nil
-        let named = facts.observed.turnover.compactMap { user, turnover -> Detection? in
-            let subject = BrokerObject(.user, user.wrappedValue)
-            let isOpen = facts.isOpen(kind, subject)
-            let looks = turnover.looks.filter { facts.now - $0 <= facts.patience }
-            let visits = turnover.visits.filter { facts.now - $0.seenAt <= facts.patience }
-            let needed = isOpen ? minBusyLooks.toLast : minBusyLooks.toBegin
-            let busy = Set(visits.map(\.seenAt)).count + (turnover.hasNewcomer ? 1 : 0)
-            guard let vhost = visits.last?.vhost, busy >= needed.count,
-                Double(busy) >= needed.share * Double(looks.count - 1)
-            else { return nil }
-            let client = turnover.clientName.map { [BrokerObject(.connection, $0, in: vhost)] } ?? []
-            return Self(
-                clientName: turnover.clientName, brokerPerSecond: rate,
-                publishesPerSecond: unlistedPublishes(in: vhost, facts)
-            )
-            .detection(
-                .warning, subject, with: client + [BrokerObject(.vhost, vhost)],
-                lasted: facts.now - (visits.first?.seenAt ?? 0))
+        let connectionsCreated = facts.observed.connectionsCreated
+        let rate = connectionsCreated.span > 0 ? connectionsCreated.rate(over: facts.periods.recent) : nil
+        let userDetections = detectionsByUser(brokerRate: rate, facts)
+        let minRate = facts.isOpen(kind) ? minAnonymousRate / hysteresis : minAnonymousRate
+        let mayUserBePublishing = userDetections.contains { ($0.cause as? Self)?.publishesPerSecond != 0 }
+        guard let rate, rate >= minRate, connectionsCreated.rises(over: facts.periods.recent), !mayUserBePublishing
+        else {
+            return userDetections
         }
-        guard let rate, rate >= minAnonymousRate / (facts.isOpen(kind) ? hysteresis : 1),
-            created.rises(over: facts.periods.recent),
-            !named.contains(where: { ($0.cause as? Self)?.publishesPerSecond != 0 })
-        else { return named }
         // No reading catches a connection that lasts milliseconds, but its messages appear in its vhost's statistics.
         // The lists are read at different moments, so their difference proves something only over a long period.
         let suspects = facts.observed.vhosts.keys.sorted().compactMap { vhost -> (name: String, rate: Double)? in
-            guard let (listed, rest) = publishes(in: vhost.wrappedValue, over: facts.periods.trend, facts),
+            guard let (listedRate, unlistedRate) = publishes(in: vhost.wrappedValue, over: facts.periods.trend, facts),
                 facts.watched >= facts.periods.trend
             else { return nil }
-            let matchesConnectionRate = rest >= rate / 2
-            let dominatesVhost = rest > 2 * listed
-            return matchesConnectionRate && dominatesVhost ? (vhost.wrappedValue, rest) : nil
+            let matchesConnectionRate = unlistedRate >= rate / 2
+            let dominatesVhost = unlistedRate > 2 * listedRate
+            return matchesConnectionRate && dominatesVhost ? (vhost.wrappedValue, unlistedRate) : nil
         }
         guard let vhost = suspects.max(by: { $0.rate < $1.rate }) else {
             let anonymous = Self(clientName: nil, brokerPerSecond: rate, publishesPerSecond: nil)
-            return named.isEmpty ? [anonymous.detection(.warning, .broker, lasted: facts.periods.recent)] : named
+            return userDetections.isEmpty
+                ? [anonymous.detection(.warning, .broker, lasted: facts.periods.recent)] : userDetections
         }
         let cause = Self(clientName: nil, brokerPerSecond: rate, publishesPerSecond: vhost.rate)
-        return named + [cause.detection(.warning, BrokerObject(.vhost, vhost.name), lasted: facts.periods.trend)]
+        return userDetections + [
+            cause.detection(.warning, BrokerObject(.vhost, vhost.name), lasted: facts.periods.trend)
+        ]
+    }
+
+    /// The users whose short-lived connections were caught in enough of the recent readings.
+    private static func detectionsByUser(brokerRate: Double?, _ facts: Facts) -> [Detection] {
+        facts.observed.turnover.compactMap { user, turnover in
+            let subject = BrokerObject(.user, user.wrappedValue)
+            let looks = turnover.looks.filter { facts.now - $0 <= facts.patience }
+            let visits = turnover.visits.filter { facts.now - $0.seenAt <= facts.patience }
+            let threshold = facts.isOpen(kind, subject) ? minBusyLooks.toLast : minBusyLooks.toBegin
+            let busyLooks = Set(visits.map(\.seenAt)).count + (turnover.hasNewcomer ? 1 : 0)
+            // A new connection shows only in the comparison of two successive readings.
+            let comparisons = looks.count - 1
+            guard let vhost = visits.last?.vhost, busyLooks >= threshold.count,
+                Double(busyLooks) >= threshold.share * Double(comparisons)
+            else { return nil }
+            let client = turnover.clientName.map { [BrokerObject(.connection, $0, in: vhost)] } ?? []
+            let cause = Self(
+                clientName: turnover.clientName, brokerPerSecond: brokerRate,
+                publishesPerSecond: unlistedPublishes(in: vhost, facts))
+            return cause.detection(
+                .warning, subject, with: client + [BrokerObject(.vhost, vhost)],
+                lasted: facts.now - (visits.first?.seenAt ?? 0))
+        }
     }
 
     /// The publishes per second in a vhost that none of its listed channels accounts for; nil if those channels mask
     /// them.
     private static func unlistedPublishes(in vhost: String, _ facts: Facts) -> Double? {
-        guard let (listed, rest) = publishes(in: vhost, over: min(facts.patience, facts.watched), facts) else {
+        guard let (listedRate, unlistedRate) = publishes(in: vhost, over: min(facts.patience, facts.watched), facts)
+        else {
             return nil
         }
-        if rest > listed / 2 + publishNoise { return rest }
-        return listed < maskingRate ? 0 : nil
+        if unlistedRate > listedRate / 2 + publishNoise { return unlistedRate }
+        return listedRate < maskingRate ? 0 : nil
     }
 
     /// The publishes per second of a vhost's listed channels, and the rest. Nil if they are not known.
@@ -85,13 +96,14 @@ struct ConnectionChurn: ProblemRule {
         listed: Double, rest: Double
     )? {
         guard facts.observed.broker?.isRabbitMQ == true, facts.has(.channels), window >= facts.lag,
-            let all = facts.observed.vhosts[vhost.exact]?.history.map(\.published)
+            let vhostPublishes = facts.observed.vhosts[vhost.exact]?.history.map(\.published)
         else { return nil }
-        let channels = facts.channels(in: vhost).map { channel in
+        let channelRates = facts.channels(in: vhost).map { channel in
             channel.history.span >= facts.lag
                 ? channel.history.map(\.published).rate(over: window) : channel.info.messageStats?.publish?.rate ?? 0
         }
-        return (channels.reduce(0, +), all.rate(over: window) - channels.reduce(0, +))
+        let listedRate = channelRates.reduce(0, +)
+        return (listed: listedRate, rest: vhostPublishes.rate(over: window) - listedRate)
     }
 
     var size: Double { publishesPerSecond ?? 0 }
@@ -113,8 +125,10 @@ struct ConnectionChurn: ProblemRule {
     }
 
     var remedies: [Remedy] {
-        let keep = Remedy("Make the application keep one connection open, or put a pooling proxy in front of it.")
-        let read = Remedy("Look in the broker's log for the error that ends them, such as PRECONDITION_FAILED.")
-        return publishesPerSecond.map { $0 > 0 ? [keep] : [read] } ?? [read, keep]
+        let reuseConnection = Remedy(
+            "Make the application keep one connection open, or put a pooling proxy in front of it.")
+        let checkLog = Remedy("Look in the broker's log for the error that ends them, such as PRECONDITION_FAILED.")
+        guard let publishesPerSecond else { return [checkLog, reuseConnection] }
+        return publishesPerSecond > 0 ? [reuseConnection] : [checkLog]
     }
 }

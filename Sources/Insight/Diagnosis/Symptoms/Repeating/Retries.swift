@@ -46,9 +46,9 @@ struct Retries: Sendable {
 
     init?(_ queue: QueueFacts, wasRetrying: Bool) {
         guard queue.hasConsumers, queue.isCounted else { return nil }
-        let found = Self.loops(of: queue).lazy.compactMap { Self($0, of: queue, wasRetrying: wasRetrying) }.first
-        guard let found else { return nil }
-        self = found
+        let retries = Self.loops(of: queue).lazy.compactMap { Self($0, of: queue, wasRetrying: wasRetrying) }.first
+        guard let retries else { return nil }
+        self = retries
     }
 
     private static func loops(of queue: QueueFacts) -> [Loop] {
@@ -62,8 +62,8 @@ struct Retries: Sendable {
             return [loop]
         }
         // A consumer may reject into a delay queue, or publish there itself and acknowledge the original.
-        let delaying = (facts.deadLetterSources[queue.id] ?? []).filter { $0.role == .delay && $0.latest.ready > 0 }
-        let delayed = delaying.compactMap { retry -> Loop? in
+        let delayQueues = (facts.deadLetterSources[queue.id] ?? []).filter { $0.role == .delay && $0.latest.ready > 0 }
+        let delayLoops = delayQueues.compactMap { retry -> Loop? in
             let isRejected = queue.deadLetterTargets.contains { $0.id == retry.id }
             guard isRejected || Purpose.retryQueue.matches(retry.id.name) else { return nil }
             return Loop(
@@ -73,34 +73,36 @@ struct Retries: Sendable {
                 delay: Seconds(milliseconds: retry.rules.messageTTL ?? 0))
         }
         // A worker that holds the retries itself publishes each one again when it is due.
-        let scheduling = FrameworkProfile.schedulingQueues(of: queue.id.name).compactMap {
+        let schedulingQueues = FrameworkProfile.schedulingQueues(of: queue.id.name).compactMap {
             facts.queue(QueueID(vhost: queue.id.vhost, name: $0))
         }
-        let scheduled = scheduling.filter { $0.latest.total > 0 }.map { retry in
+        let schedulingLoops = schedulingQueues.filter { $0.latest.total > 0 }.map { retry in
             Loop(
                 retryQueue: retry, waiting: retry.total, failures: retry.published,
                 fresh: queue.published.subtracting(retry.settled), finished: queue.settled.subtracting(retry.published))
         }
-        return delayed + scheduled
+        return delayLoops + schedulingLoops
     }
 
     private init?(_ loop: Loop, of queue: QueueFacts, wasRetrying: Bool) {
         let period = max(queue.facts.periods.trend, Self.rounds * loop.delay)
-        let failed = loop.failures.change(over: period)
-        guard wasRetrying ? failed > 0 : loop.failures.rises(over: period),
+        let failureCount = loop.failures.change(over: period)
+        let keepsFailing = wasRetrying ? failureCount > 0 : loop.failures.rises(over: period)
+        guard keepsFailing,
             let count = loop.waiting.values(from: period / 3).max()
         else { return nil }
-        let fresh = max(loop.fresh.change(over: period), 0)
-        let finished = max(loop.finished.change(over: period), 0)
+        let newCount = max(loop.fresh.change(over: period), 0)
+        let finishedCount = max(loop.finished.change(over: period), 0)
         let isGrowing = Self.isGrowing(loop.waiting, to: count, over: period)
         isBounded = loop.retryQueue?.holdsScheduledTasks == true
 
         if isBounded {
             // Tasks that were merely scheduled also wait there. They are retries only if nearly every new task ends up
             // there.
-            let failsAlways = Double(failed) >= Self.totalFailure.share * Double(failed + finished)
+            let failsAlways = Double(failureCount) >= Self.totalFailure.share * Double(failureCount + finishedCount)
             let hasAttempts =
-                failed >= Self.totalFailure.attempts * fresh && fresh * 2 >= loop.waiting.change(over: period)
+                failureCount >= Self.totalFailure.attempts * newCount
+                && newCount * 2 >= loop.waiting.change(over: period)
             guard failsAlways, hasAttempts, isGrowing || wasRetrying else { return nil }
         } else {
             let traffic = loop.fresh.thirds(over: period) ?? []
@@ -108,10 +110,11 @@ struct Retries: Sendable {
             let pilesUp = isGrowing && hasSteadyTraffic
             // Messages that are given up after a few attempts do not trigger this, because each of them also counts
             // once as new or finished.
-            let isCircling = failed >= Self.circlingFactor * max(fresh, finished, 1)
+            let isCircling = failureCount >= Self.circlingFactor * max(newCount, finishedCount, 1)
             let earlyCount = loop.waiting.values(from: period, to: period * 2 / 3).max() ?? 0
-            let lasts = wasRetrying && Double(count) >= Self.lastingShare * Double(earlyCount)
-            guard wasRetrying || failed >= Self.minFailuresEach * count, pilesUp || isCircling || lasts else {
+            let persists = wasRetrying && Double(count) >= Self.lastingShare * Double(earlyCount)
+            guard wasRetrying || failureCount >= Self.minFailuresEach * count else { return nil }
+            guard pilesUp || isCircling || persists else {
                 return nil
             }
         }
@@ -124,12 +127,13 @@ struct Retries: Sendable {
     }
 
     private static func isGrowing(_ waiting: Timeline<Int>, to count: Int, over period: Seconds) -> Bool {
-        let chance = Double(count).squareRoot()
-        if Double(waiting.growth(over: period) ?? 0) >= max(minGrowth.ofLevel, 2 * chance) { return true }
+        let randomVariation = Double(count).squareRoot()
+        if Double(waiting.growth(over: period) ?? 0) >= max(minGrowth.ofLevel, 2 * randomVariation) { return true }
         // Messages that failed together come back together, so a sample may find the retry queue nearly empty. Compare
         // its peaks instead.
         let peaks = waiting.valuesByThird(over: period).map { $0.max() ?? 0 }
-        let least = max(minGrowth.ofPeaks, chance / 2)
-        return peaks.last ?? 0 >= minPeak && zip(peaks, peaks.dropFirst()).allSatisfy { Double($1 - $0) >= least }
+        let minPeakRise = max(minGrowth.ofPeaks, randomVariation / 2)
+        return (peaks.last ?? 0) >= minPeak
+            && zip(peaks, peaks.dropFirst()).allSatisfy { Double($1 - $0) >= minPeakRise }
     }
 }

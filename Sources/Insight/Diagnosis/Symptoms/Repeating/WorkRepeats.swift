@@ -60,16 +60,17 @@ struct Redeliveries: Sendable {
     init?(_ queue: QueueFacts, wasLoop: Bool) {
         guard queue.latest.redelivered > 0, !queue.delaysRetries else { return nil }
         let redelivered = queue.history.map(\.redelivered)
-        let found = queue.facts.steadyRate(of: redelivered) { window in
+        let steadyRise = queue.facts.steadyRate(of: redelivered) { window in
             let mostHeld = queue.history.values(from: window).map(\.unacked).max() ?? 0
             return Self.toleratedRestarts * (mostHeld + 1)
         }
-        guard let found, found.window >= queue.facts.periods.recent else { return nil }
-        perSecond = found.rate
-        period = found.window
+        guard let steadyRise, steadyRise.window >= queue.facts.periods.recent else { return nil }
+        perSecond = steadyRise.rate
+        period = steadyRise.window
         acksPerSecond = queue.settled.rate(over: period)
         seconds = redelivered.risingFor(gap: period / 3)
-        let isQuickLoop = perSecond >= (wasLoop ? Self.perAck.lasting : Self.perAck.certain) * acksPerSecond
+        let minRedeliveriesPerAck = wasLoop ? Self.perAck.lasting : Self.perAck.certain
+        let isQuickLoop = perSecond >= minRedeliveriesPerAck * acksPerSecond
         isLoop = isQuickLoop || Self.isSlowLoop(in: queue, redelivered, wasLoop: wasLoop)
         guard isLoop || perSecond >= Self.perAck.noted * acksPerSecond else { return nil }
     }

@@ -14,19 +14,21 @@ struct LostBinding: ProblemRule {
     let seconds: Seconds
 
     static func find(in facts: Facts) -> [Detection] {
-        facts.observed.lostBindings.sorted { $0.key < $1.key }.compactMap { id, lost in
+        facts.observed.lostBindings.sorted { $0.key < $1.key }.compactMap { id, loss in
             guard let queue = facts.queue(id), queue.hasConsumers, facts.hasCounters,
-                let incoming = facts.observed.exchanges[lost.binding.sourceID]?.history.map(\.published)
+                let exchangePublishes = facts.observed.exchanges[loss.binding.sourceID]?.history.map(\.published)
             else { return nil }
-            let seconds = min(facts.now - lost.at, queue.published.unchangedFor)
-            guard seconds >= facts.patience, incoming.rises(over: facts.patience) else { return nil }
+            let seconds = min(facts.now - loss.at, queue.published.unchangedFor)
+            guard seconds >= facts.patience, exchangePublishes.rises(over: facts.patience) else { return nil }
             // A queue that was declared again has fresh counters. If it kept its counters, it may have been unbound on
             // purpose.
             let isDeclaredAgain = queue.latest.published == 0
-            return Self(binding: lost.binding, exchangePerSecond: incoming.rate(over: facts.patience), seconds: seconds)
-                .detection(
-                    isDeclaredAgain ? .warning : .info, queue.object, with: [.exchange(lost.binding.sourceID)],
-                    lasted: facts.now - lost.at)
+            return Self(
+                binding: loss.binding, exchangePerSecond: exchangePublishes.rate(over: facts.patience), seconds: seconds
+            )
+            .detection(
+                isDeclaredAgain ? .warning : .info, queue.object, with: [.exchange(loss.binding.sourceID)],
+                lasted: facts.now - loss.at)
         }
     }
 

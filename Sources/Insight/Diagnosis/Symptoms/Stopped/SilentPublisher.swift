@@ -18,14 +18,15 @@ struct SilentPublisher: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         facts.silences.compactMap { silence in
             let queue = silence.queue
-            let earlier = facts.problem(kind, of: queue.object)?.cause as? Self
+            let earlierCause = facts.problem(kind, of: queue.object)?.cause as? Self
             var clients = silence.stoppedChannels.compactMap(facts.client)
-            if clients.isEmpty, let earlier {
-                clients = earlier.clients.filter { facts.observed.connections[$0.connection] != nil }
+            if clients.isEmpty, let earlierCause {
+                clients = earlierCause.clients.filter { facts.observed.connections[$0.connection] != nil }
             }
-            guard !clients.isEmpty || silence.wasConstant || earlier?.clients.isEmpty == true else { return nil }
+            let wasReportedWithoutClient = earlierCause?.clients.isEmpty == true
+            guard !clients.isEmpty || silence.wasConstant || wasReportedWithoutClient else { return nil }
             let cause = Self(
-                usualPerSecond: earlier?.usualPerSecond ?? silence.usualPerSecond, silentSeconds: silence.seconds,
+                usualPerSecond: earlierCause?.usualPerSecond ?? silence.usualPerSecond, silentSeconds: silence.seconds,
                 clients: clients)
             return cause.detection(
                 .warning, queue.object, lasted: silence.seconds, chart: (.publishes, queue.published))
@@ -71,8 +72,8 @@ struct Silence {
 
     static func all(_ facts: Facts) -> [Silence] {
         guard facts.hasCounters else { return [] }
-        let reported = facts.troubled.filter { $0.type == .queue && facts.isOpen(.silentPublisher, $0) }
-        let queues = facts.queues + reported.compactMap { facts.queue($0.id) }
+        let reportedQueues = facts.troubled.filter { $0.type == .queue && facts.isOpen(.silentPublisher, $0) }
+        let queues = facts.queues + reportedQueues.compactMap { facts.queue($0.id) }
         return queues.compactMap(Silence.init).uniqued(on: \.queue.id)
     }
 
@@ -91,6 +92,7 @@ struct Silence {
         flowBegan = flow.last?.time ?? flowEnded
         messages = queue.latest.published - (flow.last?.value ?? 0)
 
+        // A silence that is already reported need not pass the remaining checks again.
         guard !facts.isOpen(.silentPublisher, queue.object) else { return }
         let wasSteady = flowEnded - flowBegan >= facts.patience && messages >= Self.minMessages
         guard wasSteady, seconds >= Habit.pauseMargin * published.usualPause(while: { $0 > 0 }) else { return nil }
@@ -118,8 +120,8 @@ struct Silence {
 
     /// The channels that publish nothing now. Only their past shows which of them stopped when the flow did.
     var channelsInDoubt: [String] {
-        let idle = possiblePublishers.filter { $0.info.messageStats?.publish?.rate ?? 0 == 0 }
-        return idle.count <= Self.maxChannelsInDoubt ? idle.map(\.info.name) : []
+        let idleChannels = possiblePublishers.filter { $0.info.messageStats?.publish?.rate ?? 0 == 0 }
+        return idleChannels.count <= Self.maxChannelsInDoubt ? idleChannels.map(\.info.name) : []
     }
 
     private var possiblePublishers: [Observations.Tracked<ChannelInfo>] {

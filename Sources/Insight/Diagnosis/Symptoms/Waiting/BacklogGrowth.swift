@@ -23,10 +23,9 @@ struct BacklogGrowth: Sendable {
         let ready = queue.ready
         seconds = ready.duration { $0 > 0 }
         let isAsLarge = ready.change(over: facts.periods.trend) > 0 || queue.reachedLimit != nil
-        let lasts = wasGrowing && isAsLarge
-        guard let period = Self.period(of: queue, backlogged: seconds) ?? (lasts ? facts.periods.trend : nil) else {
-            return nil
-        }
+        let keepsGrowing = wasGrowing && isAsLarge
+        let ongoingPeriod = keepsGrowing ? facts.periods.trend : nil
+        guard let period = Self.period(of: queue, backlogged: seconds) ?? ongoingPeriod else { return nil }
         self.period = period
         // If messages expire faster than the backlog grows, the backlog only follows the publish rate. That is a loss
         // rather than growth.
@@ -40,7 +39,8 @@ struct BacklogGrowth: Sendable {
         let isTaking = outPerSecond.map { $0 > 0 && queue.isTaking(within: facts.periods.trend) }
         guard isTaking ?? queue.hasConsumers else { return nil }
         // A consumer that has only just connected has had no time to work off the backlog.
-        guard lasts || queue.consumedFor >= (outPerSecond == nil ? period : facts.comparableTime) else { return nil }
+        let minConnectedTime = outPerSecond == nil ? period : facts.comparableTime
+        guard keepsGrowing || queue.consumedFor >= minConnectedTime else { return nil }
     }
 
     /// The shortest period that shows the growth; nil if none does.
@@ -48,7 +48,7 @@ struct BacklogGrowth: Sendable {
         let facts = queue.facts
         let earlierBacklogs = queue.ready.map { $0 > 0 }.rows.dropLast().filter(\.value)
         let longestEarlier = earlierBacklogs.map { $0.until - $0.time }.max() ?? 0
-        let isNearOverflow = queue.forecast?.seconds ?? .infinity < facts.scaled(nearOverflow)
+        let isNearOverflow = (queue.forecast?.seconds ?? .infinity) < facts.scaled(nearOverflow)
         let wait = isNearOverflow ? facts.patience : facts.scaled(minTime)
         let minPeriod = max(wait, Habit.burstMargin * longestEarlier)
         return [minPeriod, facts.periods.history].first {
@@ -78,12 +78,13 @@ struct UnackedSurplus: Sendable {
         else { return nil }
         let periods = queue.facts.periods
         let unacked = queue.history.map(\.unacked)
-        let grown = periods.forTrends.first {
+        let growthPeriod = periods.forTrends.first {
             unacked.growth(over: $0) ?? 0 >= Self.minGrowth && queue.settled.rises(over: $0)
         }
-        let lasts =
+        let keepsGrowing =
             wasGrowing && unacked.change(over: periods.trend) > 0 && queue.settled.change(over: periods.trend) > 0
-        guard let period = grown ?? (lasts ? periods.trend : nil),
+        let ongoingPeriod = keepsGrowing ? periods.trend : nil
+        guard let period = growthPeriod ?? ongoingPeriod,
             Double(queue.latest.unacked) > Self.minHoldTime * queue.settled.rate(over: period)
         else { return nil }
         // Rule out batch processing. It makes the count rise and fall like a sawtooth, which can seem to rise for

@@ -44,17 +44,18 @@ struct DeadLettersArriving: ProblemRule {
             return burst(into: queue)
         }
         let span = max(window, facts.periods.trend)
-        let filling = min(span, queue.total.risingFor(gap: window / 2) + facts.lag)
-        let rate = queue.total.rate(over: filling)
+        let fillingFor = min(span, queue.total.risingFor(gap: window / 2) + facts.lag)
+        let rate = queue.total.rate(over: fillingFor)
         let cause = Self(
-            count: queue.latest.total, perSecond: rate, origins: origins(of: queue, rate: rate, over: filling),
+            count: queue.latest.total, perSecond: rate, origins: origins(of: queue, rate: rate, over: fillingFor),
             forecast: queue.forecast, recentGrowth: queue.growth)
         let wasAlarm = facts.problem(kind, of: queue.object)?.severity == .warning
         let divisor = wasAlarm ? hysteresis : 1
         let isMany = queue.total.change(over: span) >= minGrowth.ofAlarm / divisor
         let share = cause.origins.map { $0.share ?? 1 }.max() ?? 1
+        let isUnusualShare = share >= everydayShare / Double(divisor)
         return cause.detection(
-            isMany && share >= everydayShare / Double(divisor) ? .warning : .info, queue.object,
+            isMany && isUnusualShare ? .warning : .info, queue.object,
             with: cause.origins.map { BrokerObject(.queue, $0.queue, in: queue.id.vhost) },
             lasted: queue.total.risingFor(atRate: max(rate, 0), minGap: window / 2), chart: (.ready, queue.total))
     }
@@ -86,8 +87,8 @@ struct DeadLettersArriving: ProblemRule {
             return source.history.span == 0 ? 0 : nil
         }
         let sources = queue.failingSources
-        let proven = sources.compactMap { source -> (rate: Double, origin: Origin)? in
-            guard let own = source.discardRate ?? source.unreadRate else { return nil }
+        let provenOrigins = sources.compactMap { source -> (rate: Double, origin: Origin)? in
+            guard let lossRate = source.discardRate ?? source.unreadRate else { return nil }
             let reason: Origin.Reason =
                 if source.discardRate != nil {
                     .rejected
@@ -96,14 +97,17 @@ struct DeadLettersArriving: ProblemRule {
                 } else {
                     .expired
                 }
-            return (own, Origin(queue: source.id.name, reason: reason, share: share(min(own, rate), of: source)))
+            return (
+                lossRate, Origin(queue: source.id.name, reason: reason, share: share(min(lossRate, rate), of: source))
+            )
         }
-        if !proven.isEmpty { return proven.sorted { $0.rate > $1.rate }.map(\.origin) }
+        if !provenOrigins.isEmpty { return provenOrigins.sorted { $0.rate > $1.rate }.map(\.origin) }
+        // Remove the last word of the name, so that `orders.error` suggests `orders`.
         let stem = queue.id.name.lastIndex { !$0.isLetter }.map { String(queue.id.name[..<$0]) }
-        let named =
+        let guessedSource =
             sources.count == 1
             ? sources[0] : stem.flatMap { queue.facts.queue(QueueID(vhost: queue.id.vhost, name: $0)) }
-        return named.map { [Origin(queue: $0.id.name, reason: nil, share: share(rate, of: $0))] } ?? []
+        return guessedSource.map { [Origin(queue: $0.id.name, reason: nil, share: share(rate, of: $0))] } ?? []
     }
 
     var size: Double { perSecond }

@@ -21,22 +21,25 @@ struct Holder: Sendable {
     /// longest stall.
     static func all(of queue: QueueFacts, earlier: [Holder]) -> [Holder] {
         let facts = queue.facts
-        let known = earlier.compactMap(\.client)
-        let stuck = queue.stalls.filter { stall in
-            let isKnown = stall.consumer.client.map(known.contains) == true
+        let knownClients = earlier.compactMap(\.client)
+        let longStalls = queue.stalls.filter { stall in
+            let isKnown = stall.consumer.client.map(knownClients.contains) == true
             // A worker may hold scheduled tasks for any length of time, so count only the time during which other
             // messages were waiting.
             let seconds =
                 queue.holdsScheduledTasks ? min(stall.seconds, queue.ready.duration { $0 > 0 }) : stall.seconds
             return seconds >= (isKnown ? facts.patience : limit(of: stall, queue))
         }
-        let uncounted = queue.uncountedStalls.filter {
+        let longUncountedStalls = queue.uncountedStalls.filter {
             $0.seconds >= max(facts.scaled(linkPatience), Habit.jobMargin * queue.usualUncountedHold)
         }
-        return stuck.map {
+        let countedHolders = longStalls.map {
             Holder(client: $0.consumer.client, consumer: $0.consumer, held: $0.held, seconds: $0.seconds)
         }
-            + uncounted.map { Holder(client: $0.client, consumer: nil, held: $0.held, seconds: $0.seconds) }
+        let uncountedHolders = longUncountedStalls.map {
+            Holder(client: $0.client, consumer: nil, held: $0.held, seconds: $0.seconds)
+        }
+        return countedHolders + uncountedHolders
     }
 
     /// For how long a consumer may hold messages without an acknowledgement.
@@ -53,11 +56,12 @@ struct Holder: Sendable {
         if hasRoom, queue.isOnFirstJobs { limit = max(limit, facts.scaled(firstJobTime)) }
         // Jobs may take longer than the broker keeps samples. In that case, estimate their length from the connection's
         // age.
-        if stall.held == 1, let channel = stall.consumer.channel, let done = channel.last?.settled, done > 0,
-            channel.value(ago: channel.span)?.settled == done, let client = stall.consumer.client,
+        if stall.held == 1, let channel = stall.consumer.channel, let finishedJobs = channel.last?.settled,
+            finishedJobs > 0,
+            channel.value(ago: channel.span)?.settled == finishedJobs, let client = stall.consumer.client,
             let age = facts.observed.connections[client.connection].flatMap({ facts.age(of: $0.info) })
         {
-            limit = max(limit, Habit.jobMargin * (age - stall.seconds) / Double(done))
+            limit = max(limit, Habit.jobMargin * (age - stall.seconds) / Double(finishedJobs))
         }
         return limit
     }
@@ -104,8 +108,8 @@ struct Hoard: Sendable {
             !queue.holdsScheduledTasks, let busiest = queue.busiestConsumer
         else { return nil }
         let held = min(busiest.channel?.last?.unacked ?? 0, queue.latest.unacked)
-        let others = queue.consumers.count - 1
-        let isLopsided = held >= minHeld && held >= imbalance * (queue.latest.unacked - held) / others
+        let otherConsumerCount = queue.consumers.count - 1
+        let isLopsided = held >= minHeld && held >= imbalance * (queue.latest.unacked - held) / otherConsumerCount
         let seconds = queue.history.duration { $0.unacked >= minHeld }
         return isLopsided && seconds >= queue.facts.patience ? (busiest, held, seconds) : nil
     }

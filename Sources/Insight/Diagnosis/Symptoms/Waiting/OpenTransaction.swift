@@ -17,18 +17,17 @@ struct OpenTransaction: ProblemRule {
             guard let channel = facts.observed.channels[name], let client = facts.client(of: channel.info),
                 facts.hasCounters
             else { return nil }
-            let watched = openTime(counts, of: channel)
+            let openFor = openTime(counts, of: channel)
             // The age of a transaction that grows steadily can be estimated from its size and its rate.
-            let age =
-                watched >= facts.lag && counts.growth(over: watched) != nil
-                ? Double(counts.last ?? 0) / counts.rate(over: watched) : 0
-            let isStillOpen = watched > 0 && facts.isOpen(kind, client.object)
-            guard max(watched, age) >= facts.periods.trend || isStillOpen else { return nil }
+            let growsSteadily = openFor >= facts.lag && counts.growth(over: openFor) != nil
+            let estimatedAge = growsSteadily ? Double(counts.last ?? 0) / counts.rate(over: openFor) : 0
+            let isStillOpen = openFor > 0 && facts.isOpen(kind, client.object)
+            guard max(openFor, estimatedAge) >= facts.periods.trend || isStillOpen else { return nil }
             return Self(
                 client: client, publishes: channel.info.messagesUncommitted.asCount,
                 acks: channel.info.acksUncommitted.asCount
             )
-            .detection(.warning, client.object, lasted: watched, chart: (.uncommitted, counts))
+            .detection(.warning, client.object, lasted: openFor, chart: (.uncommitted, counts))
         }
     }
 

@@ -19,8 +19,8 @@ struct Standstill: Sendable {
         guard queue.role == .work, queue.record.consumerCount != nil else { return nil }
         let facts = queue.facts
         let progress = queue.history.map { $0.firstDeliveries + $0.settled + $0.emptyPolls }
-        let (idle, usualPause) = Self.idleTime(of: queue, progress: progress)
-        let redeliveredBefore = earlier?.redeliveredBefore ?? queue.history.value(ago: idle)?.redelivered ?? 0
+        let (idleFor, usualPause) = Self.idleTime(of: queue, progress: progress)
+        let redeliveredBefore = earlier?.redeliveredBefore ?? queue.history.value(ago: idleFor)?.redelivered ?? 0
 
         let hasPolledOnce = queue.latest.emptyPolls > 0 && queue.record.consumedAt == nil && usualPause == 0
         // A client that holds a message from `basic.get` is not listed as a consumer, so `Holder` cannot judge it and
@@ -28,7 +28,7 @@ struct Standstill: Sendable {
         let isHeldByPoller = !queue.hasConsumers && queue.latest.unacked > 0
         let minIdle = facts.scaled(hasPolledOnce || isHeldByPoller ? Self.firstPollingPause : Self.minTime)
         let usualJob = isHeldByPoller ? queue.history.usualHold : 0
-        let isOverdue = idle >= max(minIdle, Habit.pauseMargin * usualPause, Habit.jobMargin * usualJob)
+        let isOverdue = idleFor >= max(minIdle, Habit.pauseMargin * usualPause, Habit.jobMargin * usualJob)
         // A consumer that holds a message on its first delivery may just be running a long job. `Holder` judges that
         // case.
         let isFirstAttempt =
@@ -37,12 +37,12 @@ struct Standstill: Sendable {
         let hasNewConsumer =
             queue.hasConsumers && facts.now - (queue.record.unconsumedAt ?? -.infinity) < facts.patience
             && queue.latest.redelivered <= redeliveredBefore
-        let begins = isOverdue && !isFirstAttempt && !hasNewConsumer
-        let lasts = earlier != nil && Self.goesOn(in: queue, progress: progress)
-        guard begins || lasts else { return nil }
+        let isNewStandstill = isOverdue && !isFirstAttempt && !hasNewConsumer
+        let isOngoing = earlier != nil && Self.goesOn(in: queue, progress: progress)
+        guard isNewStandstill || isOngoing else { return nil }
 
-        seconds = max(idle, earlier.map { $0.seconds + facts.now - $0.observedAt } ?? 0)
-        let isFed = queue.history.map { $0.published + $0.ready }.change(over: idle - facts.periods.recent) > 0
+        seconds = max(idleFor, earlier.map { $0.seconds + facts.now - $0.observedAt } ?? 0)
+        let isFed = queue.history.map { $0.published + $0.ready }.change(over: idleFor - facts.periods.recent) > 0
         let isMeantToMove = queue.hasConsumers || queue.wasConsumed || queue.mayBeDelayQueue
         isAlarm = isMeantToMove || isFed || earlier?.isAlarm == true
         self.redeliveredBefore = redeliveredBefore
@@ -54,10 +54,13 @@ struct Standstill: Sendable {
 
     /// For how long messages have been ready without any progress, and how long such a pause usually is.
     private static func idleTime(of queue: QueueFacts, progress: Timeline<Int>) -> (seconds: Seconds, usual: Seconds) {
-        let waited = queue.ready.duration { $0 > 0 }
+        let readyFor = queue.ready.duration { $0 > 0 }
         if let links = queue.facts.consumingLinks[queue.id], links.count >= queue.record.consumerCount ?? 0 {
-            let quiet = links.map { queue.quietTime(of: $0.history.map(\.deliveryCount), or: queue.total.notFallenFor) }
-            return (quiet.reduce(min(waited, queue.consumedFor), min), queue.usualUncountedPause)
+            let quietTimes = links.map {
+                queue.quietTime(of: $0.history.map(\.deliveryCount), or: queue.total.notFallenFor)
+            }
+            let upperBound = min(readyFor, queue.consumedFor)
+            return (seconds: quietTimes.reduce(upperBound, min), usual: queue.usualUncountedPause)
         }
         // If nothing can expire, a queue that gets shorter has had a consumer, even an uncounted one. Sampling jitter
         // can make it look shorter by the number of messages that arrive between two samples.
@@ -67,8 +70,8 @@ struct Standstill: Sendable {
         // A consumer that stays only for seconds is never listed. But if there are redeliveries, the counters include
         // that consumer, so they can be trusted.
         let isRetried = queue.history.map(\.redelivered).change(over: queue.facts.patience) > 0
-        let witnessed = isRetried ? .infinity : max(queue.countedFor, queue.withoutConsumersFor)
-        return (min(waited, progress.unchangedFor, sinceDrained, witnessed), progress.usualPause { $0 > 0 })
+        let countersValidFor = isRetried ? .infinity : max(queue.countedFor, queue.withoutConsumersFor)
+        return (min(readyFor, progress.unchangedFor, sinceDrained, countersValidFor), progress.usualPause { $0 > 0 })
     }
 
     /// Whether a known standstill continues. Browsing the queue does not end it, because that finishes no message.
@@ -97,20 +100,21 @@ struct DelayStandstill: Sendable {
             return nil
         }
         // The publishes and the length are sampled at different moments, so their difference fluctuates.
-        let departed = queue.history.map(\.unread)
+        let departures = queue.history.map(\.unread)
         let slack = queue.unreadSlack(over: facts.lag)
-        let sinceLastLeft = departed.duration { $0 >= queue.latest.unread - slack }
+        let sinceLastDeparture = departures.duration { $0 >= queue.latest.unread - slack }
         // A late response with older figures makes the queue look shorter by what was published in between.
         let sinceShorter = queue.ready.notFallenFor(byMoreThan: queue.published.change(over: facts.lag))
-        seconds = min(sinceShorter, queue.ready.duration { $0 > 0 }, sinceLastLeft)
+        seconds = min(sinceShorter, queue.ready.duration { $0 > 0 }, sinceLastDeparture)
         // Estimate how long messages used to wait by Little's law: the queue's length divided by its publish rate.
         let length = queue.ready.value(ago: seconds + facts.lag) ?? 0
         let rate = queue.published.rate(over: seconds)
-        let everLeft = queue.latest.unread - (departed.value(ago: departed.span) ?? 0)
-        let hasFlowed = everLeft > Self.flowMargin * queue.unreadSlack(over: departed.span) && rate > 0
+        let totalDepartures = queue.latest.unread - (departures.value(ago: departures.span) ?? 0)
+        let hasFlowed = totalDepartures > Self.flowMargin * queue.unreadSlack(over: departures.span) && rate > 0
         usualSeconds = earlier?.usualSeconds ?? (hasFlowed ? Double(length) / rate : nil)
 
         guard seconds >= facts.scaled(Self.minTime) else { return nil }
+        // A standstill that is already known need not pass the remaining checks again.
         guard earlier == nil else { return }
         // If the queue is still filling and no message has left yet, all its messages may simply have long delays.
         let isFilling = usualSeconds == nil && queue.published.unchangedFor < seconds - facts.periods.recent

@@ -20,8 +20,8 @@ struct StreamLag: ProblemRule {
     let retained: Int?
 
     static func find(in facts: Facts) -> [Detection] {
-        facts.observed.streamReaders.values.sorted { $0.lag.last ?? 0 > $1.lag.last ?? 0 }.compactMap {
-            reader, lags, offsets in
+        let slowestFirst = facts.observed.streamReaders.values.sorted { ($0.lag.last ?? 0) > ($1.lag.last ?? 0) }
+        return slowestFirst.compactMap { reader, lags, offsets in
             let subject = BrokerObject.queue(reader.queue)
             let cause = Self(
                 client: facts.client(of: reader.connection, in: reader.queue.vhost), lag: lags.last ?? 0,
@@ -34,24 +34,25 @@ struct StreamLag: ProblemRule {
             }
             // The statistics may repeat a sample, so a few samples prove growth only if the reader's offset has not
             // moved.
-            let stillFor = reader.offset == nil ? 0 : offsets.unchangedFor
+            let offsetUnchangedFor = reader.offset == nil ? 0 : offsets.unchangedFor
             let isGrowing = windows.contains { window in
-                guard let growth = stillFor >= window ? lags.change(over: window) : lags.growth(over: window),
-                    growth > 0
-                else { return false }
+                let growth = offsetUnchangedFor >= window ? lags.change(over: window) : lags.growth(over: window)
+                guard let growth, growth > 0 else { return false }
                 let hasGrownForLong = Double(cause.lag) * window > Double(growth) * facts.periods.trend
                 return window >= facts.periods.trend || hasGrownForLong
             }
-            let lasts = facts.isOpen(kind, subject) && lags.change(over: facts.patience) >= 0
+            let isOngoing = facts.isOpen(kind, subject) && lags.change(over: facts.patience) >= 0
             let isOvertaken = cause.isOvertaken && lags.span >= facts.lag
-            guard cause.lag >= minLag, isGrowing || lasts || isOvertaken else { return nil }
+            guard cause.lag >= minLag, isGrowing || isOngoing || isOvertaken else { return nil }
             return cause.detection(
                 cause.isOvertaken ? .critical : .warning, subject, lasted: lags.notFallenFor, chart: (.lag, lags))
         }
     }
 
     private var isOvertaken: Bool {
-        retained.map { $0 > 0 && Double(lag) > Double($0) + Self.countAge * max(0, growthPerSecond) } == true
+        guard let retained, retained > 0 else { return false }
+        let growthSinceCount = Self.countAge * max(0, growthPerSecond)
+        return Double(lag) > Double(retained) + growthSinceCount
     }
 
     var summary: String {

@@ -52,9 +52,9 @@ struct WorkWaits: ProblemRule {
     /// in transit, so they count as stuck only if their number has stopped falling.
     private static func keptBackTime(of queue: QueueFacts) -> Seconds? {
         guard queue.record.info?.messagesDeadLettered ?? 0 > 0 else { return nil }
-        let kept = queue.history.map(\.keptBack)
-        let lasted = min(kept.notFallenFor, kept.duration { $0 > 0 })
-        return lasted >= queue.facts.periods.recent ? lasted : nil
+        let keptBackCount = queue.history.map(\.keptBack)
+        let stuckFor = min(keptBackCount.notFallenFor, keptBackCount.duration { $0 > 0 })
+        return stuckFor >= queue.facts.periods.recent ? stuckFor : nil
     }
 
     /// For how long each sign has lasted, and what it shows.
