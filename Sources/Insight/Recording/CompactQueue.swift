@@ -29,27 +29,32 @@ struct CompactQueue: Sendable {
 
     /// Compacts a list of queues, reusing the shapes of an earlier list where they are unchanged.
     static func all(of queues: [QueueInfo], after earlier: [CompactQueue]) -> [CompactQueue] {
-        let earlierByID = Dictionary(earlier.map { ($0.shape.queue.id, $0) }) { $1 }
+        let earlierByID = Dictionary(earlier.map { ($0.shape.queue.id, $0) }) { _, last in last }
         let counts = counts
         let rates = rates
         let counters = MessageStats.counters
         func rounded(_ rate: Double?) -> Double? { rate.flatMap { $0.isFinite ? ($0 * 100).rounded() / 100 : nil } }
         return queues.map { queue in
-            var rest = queue.fields
-            var figures = counts.map { rest[keyPath: $0].take().map(Double.init) }
+            // `take()` moves each figure out of the fields, so that only the shape remains in them.
+            var otherFields = queue.fields
+            var figures = counts.map { otherFields[keyPath: $0].take().map(Double.init) }
             figures +=
-                rates.map { rounded(rest[keyPath: $0].take()?.rate) } + [rounded(rest.consumerUtilisation.take())]
+                rates.map { rounded(otherFields[keyPath: $0].take()?.rate) } + [
+                    rounded(otherFields.consumerUtilisation.take())
+                ]
             if let stats = queue.messageStats {
-                rest.messageStats = MessageStats()
+                otherFields.messageStats = MessageStats()
                 for counter in counters.map({ stats[keyPath: $0] }) {
                     figures += [counter.map { Double($0.value) }, rounded(counter?.rate)]
                 }
             }
-            figures = Array(figures.prefix((figures.lastIndex { $0 != nil } ?? -1) + 1))
-            guard let old = earlierByID[queue.id], old.shape.queue.fields == rest else {
-                return CompactQueue(shape: Shape(QueueInfo(rest)), figures: figures)
+            let countWithoutTrailingNils = figures.lastIndex { $0 != nil }.map { $0 + 1 } ?? 0
+            figures = Array(figures.prefix(countWithoutTrailingNils))
+            guard let earlierRecord = earlierByID[queue.id], earlierRecord.shape.queue.fields == otherFields else {
+                return CompactQueue(shape: Shape(QueueInfo(otherFields)), figures: figures)
             }
-            return old.figures == figures ? old : CompactQueue(shape: old.shape, figures: figures)
+            return earlierRecord.figures == figures
+                ? earlierRecord : CompactQueue(shape: earlierRecord.shape, figures: figures)
         }
     }
 
@@ -61,13 +66,13 @@ struct CompactQueue: Sendable {
         return records.map { record in
             var queue = record.shape.queue.fields
             var figures = record.figures[...]
-            func next() -> Double? { figures.popFirst() ?? nil }
-            for path in counts { queue[keyPath: path] = next().flatMap { Int(exactly: $0) } }
-            for path in rates { queue[keyPath: path] = next().map { RateDetails(rate: $0) } }
-            queue.consumerUtilisation = next()
+            func nextFigure() -> Double? { figures.popFirst() ?? nil }
+            for path in counts { queue[keyPath: path] = nextFigure().flatMap { Int(exactly: $0) } }
+            for path in rates { queue[keyPath: path] = nextFigure().map { RateDetails(rate: $0) } }
+            queue.consumerUtilisation = nextFigure()
             for path in counters where !figures.isEmpty {
-                let value = next().flatMap { Int(exactly: $0) }
-                let rate = next()
+                let value = nextFigure().flatMap { Int(exactly: $0) }
+                let rate = nextFigure()
                 queue.messageStats?[keyPath: path] = value.map { Measured($0, rate: rate) }
             }
             return QueueInfo(queue)

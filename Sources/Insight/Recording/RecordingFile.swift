@@ -51,8 +51,9 @@ package final class RecordingWriter: @unchecked Sendable {
         guard file != nil else { return }
         if !hasHead { try write(RecordingLine.Head(broker: broker)) }
         hasHead = true
-        let lastWritten = past.moments.lastIndex { moment in lastTime.map { moment.state.time <= $0 } == true }
-        for moment in past.moments.dropFirst(lastWritten.map { $0 + 1 } ?? 0) {
+        let lastWrittenIndex = lastTime.flatMap { time in past.moments.lastIndex { $0.state.time <= time } }
+        let writtenCount = lastWrittenIndex.map { $0 + 1 } ?? 0
+        for moment in past.moments.dropFirst(writtenCount) {
             try write(encoder.line(for: moment))
             lastTime = moment.state.time
         }
@@ -71,8 +72,8 @@ package final class RecordingWriter: @unchecked Sendable {
         // The same order in every line lets gzip find the repeats.
         json.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         guard let data = try? json.encode(line) + [UInt8(ascii: "\n")] else { throw stop("a value is not a number") }
-        let written = data.withUnsafeBytes { gzwrite(file, $0.baseAddress, UInt32(clamping: $0.count)) }
-        guard written == data.count, gzflush(file, Z_SYNC_FLUSH) == Z_OK else {
+        let bytesWritten = data.withUnsafeBytes { gzwrite(file, $0.baseAddress, UInt32(clamping: $0.count)) }
+        guard bytesWritten == data.count, gzflush(file, Z_SYNC_FLUSH) == Z_OK else {
             throw stop(String(cString: strerror(errno)))
         }
         if gzoffset(file) >= limit { throw stop("it has reached its limit of \(Figures.bytes(limit))") }
@@ -95,23 +96,26 @@ package struct Recording: Sendable {
     package init(path: String) throws(RecordingError) {
         var decoder = RecordingDecoder()
         var head = RecordingLine.Head?.none
-        var number = 0
-        let foreign = RecordingError(description: "\(path) is not a Warren recording; make one with 'warren record'")
+        var lineNumber = 0
+        let notARecording = RecordingError(
+            description: "\(path) is not a Warren recording; make one with 'warren record'")
         isCutOff = try Self.readLines(path) { line throws(RecordingError) in
-            number += 1
+            lineNumber += 1
             guard head != nil else {
                 head = try? JSONDecoder().decode(RecordingLine.Head.self, from: line)
-                guard let head, head.format == RecordingLine.Head.format else { throw foreign }
-                guard head.version > RecordingLine.Head.version else { return }
-                throw RecordingError(description: "\(path) has version \(head.version); it requires a newer Warren")
+                guard let head, head.format == RecordingLine.Head.format else { throw notARecording }
+                if head.version > RecordingLine.Head.version {
+                    throw RecordingError(description: "\(path) has version \(head.version); it requires a newer Warren")
+                }
+                return
             }
-            guard let read = try? JSONDecoder().decode(RecordingLine.self, from: line) else {
+            guard let decodedLine = try? JSONDecoder().decode(RecordingLine.self, from: line) else {
                 throw RecordingError(
-                    description: "\(path) is damaged at line \(number); the lines before it can be replayed")
+                    description: "\(path) is damaged at line \(lineNumber); the lines before it can be replayed")
             }
-            decoder.add(read)
+            decoder.add(decodedLine)
         }
-        guard let head else { throw foreign }
+        guard let head else { throw notARecording }
         guard !decoder.moments.isEmpty else {
             throw RecordingError(description: "\(path) is empty: the recording ended before the broker answered")
         }
@@ -120,8 +124,9 @@ package struct Recording: Sendable {
         events = decoder.events
     }
 
-    /// Calls `take` with each complete line, and returns whether the file is truncated.
-    static func readLines(_ path: String, _ take: (Data) throws(RecordingError) -> Void) throws(RecordingError) -> Bool
+    /// Calls `handleLine` with each complete line, and returns whether the file is truncated.
+    static func readLines(_ path: String, _ handleLine: (Data) throws(RecordingError) -> Void) throws(RecordingError)
+        -> Bool
     {
         guard let file = gzopen(path, "rb") else {
             throw RecordingError(description: "cannot read \(path): \(String(cString: strerror(errno)))")
@@ -132,7 +137,7 @@ package struct Recording: Sendable {
         while case let count = Int(gzread(file, &buffer, UInt32(buffer.count))), count > 0 {
             var rest = buffer[..<count]
             while let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
-                try take(line + rest[..<end])
+                try handleLine(line + rest[..<end])
                 line = Data()
                 rest = rest[(end + 1)...]
             }
@@ -146,6 +151,7 @@ package struct Recording: Sendable {
         if code == Z_ERRNO {
             throw RecordingError(description: "cannot read \(path): \(String(cString: strerror(errno)))")
         }
+        // zlib reports `Z_BUF_ERROR` if the file ends in the middle of its compressed data.
         guard code == Z_OK || code == Z_BUF_ERROR else {
             throw RecordingError(description: "\(path) is damaged: its compressed data is not valid")
         }

@@ -84,22 +84,23 @@ struct RecordingLine: Codable {
 
 /// Turns moments into lines.
 struct RecordingEncoder {
-    /// While the number of problems is unchanged, each this many problems add one second to the pause between two
-    /// writes.
+    /// While the number of problems is unchanged, they are written again only after a pause. The pause is the number of
+    /// problems divided by this value, in seconds.
     private static let problemsPerSecondOfPause = 10
 
-    private var last: Moment?
+    private var lastMoment: Moment?
     private var rows: [QueueID: (number: Int, record: CompactQueue)] = [:]
     private var order: [Int] = []
     private var lastNumber = 0
     /// The time, number and revision of the problems that were written last.
-    private var diagnosed: (time: Duration, count: Int, revision: Int)?
+    private var writtenProblems: (time: Duration, count: Int, revision: Int)?
 
     mutating func line(for moment: Moment) -> RecordingLine {
         let state = moment.state
-        let old = last?.state
+        let previousState = lastMoment?.state
+        // Returns the current value of a part of the state, or nil if it is the same as in the previous line.
         func changed<Value: Equatable>(_ read: (MonitorState) -> Value) -> Value? {
-            old.map(read) == read(state) ? nil : read(state)
+            previousState.map(read) == read(state) ? nil : read(state)
         }
         var line = RecordingLine(time: state.time.wholeMilliseconds)
         line.source = changed(RecordingLine.Source.init)
@@ -118,8 +119,10 @@ struct RecordingEncoder {
         }
         line.cluster = changed(\.cluster.nodes)
         line.sides = changed(\.cluster.sides)
-        line.signals = state.signals.filter {
-            old?.signals.contains($0) != true && $0.to >= old?.time.wholeMilliseconds ?? 0
+        let previousTime = previousState?.time.wholeMilliseconds ?? 0
+        line.signals = state.signals.filter { signal in
+            let isNew = previousState?.signals.contains(signal) != true
+            return isNew && signal.to >= previousTime
         }
         line.probe = changed(\.probe) ?? nil
         line.depthsAt = state.depthsReadAt?.wholeMilliseconds
@@ -129,19 +132,19 @@ struct RecordingEncoder {
         addQueues(of: moment, to: &line)
         if shouldWriteProblems(of: state) {
             line.problems = state.problems
-            diagnosed = (state.time, state.problems.open.count, state.problems.revision)
+            writtenProblems = (state.time, state.problems.open.count, state.problems.revision)
         }
-        last = moment
+        lastMoment = moment
         return line
     }
 
     // The more problems there are, the less often their figures are written.
     private func shouldWriteProblems(of state: MonitorState) -> Bool {
-        guard let diagnosed else { return true }
-        guard diagnosed.revision != state.problems.revision else { return false }
+        guard let writtenProblems else { return true }
+        guard writtenProblems.revision != state.problems.revision else { return false }
         let count = state.problems.open.count
         let pause = Duration.seconds(count / Self.problemsPerSecondOfPause)
-        return diagnosed.count != count || state.time - diagnosed.time >= pause
+        return writtenProblems.count != count || state.time - writtenProblems.time >= pause
     }
 
     private mutating func addQueues(of moment: Moment, to line: inout RecordingLine) {
@@ -151,17 +154,17 @@ struct RecordingEncoder {
         var figures: [Int: [Double?]] = [:]
         rows = [:]
         order = moment.queues.map { record in
-            let old = previousRows[record.shape.queue.id]
-            if old == nil { lastNumber += 1 }
-            let number = old?.number ?? lastNumber
-            if old?.record.shape !== record.shape { shapes[number] = record.shape.queue }
-            if old?.record.figures != record.figures { figures[number] = record.figures }
+            let previousRow = previousRows[record.shape.queue.id]
+            if previousRow == nil { lastNumber += 1 }
+            let number = previousRow?.number ?? lastNumber
+            if previousRow?.record.shape !== record.shape { shapes[number] = record.shape.queue }
+            if previousRow?.record.figures != record.figures { figures[number] = record.figures }
             rows[record.shape.queue.id] = (number, record)
             return number
         }
         line.shapes = shapes.isEmpty ? nil : shapes
         line.figures = figures.isEmpty ? nil : figures
-        guard order != previousOrder || moment.state.queues != last?.state.queues else { return }
+        guard order != previousOrder || moment.state.queues != lastMoment?.state.queues else { return }
         line.queues = .init(moment.state.queues.map { $0.with(order) })
     }
 
@@ -193,31 +196,35 @@ struct RecordingDecoder {
 
     mutating func add(_ line: RecordingLine) {
         events += line.events ?? []
+        // A line without a timeline has only events, and is not a moment.
         guard let timeline = line.timeline else { return }
         state.isRecorded = true
         state.time = max(state.time, Duration(recorded: line.time))
         line.source?.apply(to: &state)
-        func take<Value>(_ part: RecordingLine.Part<Value>?, _ path: WritableKeyPath<MonitorState, Sample<Value>>) {
+        func update<Value>(_ part: RecordingLine.Part<Value>?, _ path: WritableKeyPath<MonitorState, Sample<Value>>) {
             if let part { state[keyPath: path] = part.sample }
         }
-        take(line.overview, \.overview)
-        take(line.nodes, \.nodes)
-        take(line.exchanges, \.exchanges)
-        take(line.channels, \.channels)
-        take(line.connections, \.connections)
-        take(line.faults, \.faults)
-        take(line.leadership, \.leadership)
-        // A file of an earlier version has no problems.
+        update(line.overview, \.overview)
+        update(line.nodes, \.nodes)
+        update(line.exchanges, \.exchanges)
+        update(line.channels, \.channels)
+        update(line.connections, \.connections)
+        update(line.faults, \.faults)
+        update(line.leadership, \.leadership)
+        // Earlier versions of Warren did not record problems. For such a file, derive them from the nodes.
         hasProblems = hasProblems || line.problems != nil
-        state.problems =
-            line.problems
-            ?? (hasProblems ? state.problems : ProblemLog(nodes: state.nodes.value ?? [], at: state.time / .seconds(1)))
+        if let problems = line.problems {
+            state.problems = problems
+        } else if !hasProblems {
+            state.problems = ProblemLog(nodes: state.nodes.value ?? [], at: state.time / .seconds(1))
+        }
         if let wiring = line.wiring { state.wiring = wiring.sample }
         state.probe = line.probe ?? state.probe
         state.aftermath = line.aftermath ?? state.aftermath
         let nodes = line.cluster ?? state.cluster.nodes
         state.clusterLog.cluster = line.network ?? state.cluster
         state.clusterLog.cluster.nodes = nodes
+        // A damaged file may have links that do not have exactly two ends.
         state.clusterLog.cluster.cutLinks.removeAll { $0.between.count != 2 }
         state.clusterLog.cluster.unconfirmedLinks.removeAll { $0.count != 2 }
         state.depthsReadAt = line.depthsAt.map(Duration.init(recorded:))
@@ -267,9 +274,9 @@ extension RecordingLine.Source {
     }
 
     fileprivate func apply(to state: inout MonitorState) {
-        let known: [EndpointCapabilities.Product] = [.rabbitMQ, .lavinMQ, .warren]
+        let knownProducts: [EndpointCapabilities.Product] = [.rabbitMQ, .lavinMQ, .warren]
         state.capabilities = EndpointCapabilities(
-            product: known.first { $0.name == product } ?? .other(product), version: version,
+            product: knownProducts.first { $0.name == product } ?? .other(product), version: version,
             listsAllNodes: listsAllNodes, injectsFaults: injectsFaults, recordsTimeline: recordsTimeline)
         state.status =
             ["live": .live, "stale": .stale][status] ?? .unreachable(.unreachable(address, reason: "as recorded"))

@@ -25,9 +25,9 @@ package struct Moment: Sendable {
 
     /// The moment's approximate size in bytes, not counting the queue shapes that it shares with the previous moment.
     package func size(after earlier: Moment?) -> Int {
-        let shared = Set((earlier?.queues ?? []).map { ObjectIdentifier($0.shape) })
+        let sharedShapes = Set((earlier?.queues ?? []).map { ObjectIdentifier($0.shape) })
         let queueBytes = queues.reduce(0) { sum, queue in
-            let shapeBytes = shared.contains(ObjectIdentifier(queue.shape)) ? 0 : Bytes.shape
+            let shapeBytes = sharedShapes.contains(ObjectIdentifier(queue.shape)) ? 0 : Bytes.shape
             return sum + Bytes.queue + queue.figures.count * Bytes.figure + shapeBytes
         }
         let confirmBytes = timeline.queues.reduce(0) { $0 + $1.confirms.count * Bytes.confirmBucket }
@@ -57,9 +57,9 @@ package struct StateHistory: Sendable {
     /// Oldest first.
     package private(set) var moments: [Moment] = []
     /// The newest state. It has not become a moment yet, because more answers of the same refresh may follow.
-    @Indirect private var open: MonitorState?
-    /// The timeline at the last moment.
-    private var recording = ClusterLog()
+    @Indirect private var pendingState: MonitorState?
+    /// The cluster log at the last moment.
+    private var lastClusterLog = ClusterLog()
     /// The queues at the last moment.
     private var lastQueues: [QueueInfo]?
     /// The time of the state on the screen; nil while the screen shows the present.
@@ -74,31 +74,33 @@ package struct StateHistory: Sendable {
     package mutating func record(_ state: MonitorState) {
         if shownTime != nil { present = state }
         guard state.overview.sampledAt != nil || !state.cluster.nodes.isEmpty else { return }
-        let last = open ?? moments.last?.state
-        let isChange =
-            last.map { $0.cluster.nodes != state.cluster.nodes || $0.status != state.status } == true
-            || state.clusterLog.events.last != (open?.clusterLog ?? recording).events.last
+        let previousState = pendingState ?? moments.last?.state
+        let hasClusterChanged =
+            previousState.map { $0.cluster.nodes != state.cluster.nodes || $0.status != state.status } == true
+        let hasNewEvent = state.clusterLog.events.last != (pendingState?.clusterLog ?? lastClusterLog).events.last
+        let isChange = hasClusterChanged || hasNewEvent
+        let isNewRefresh = previousState?.overview.sampledAt != state.overview.sampledAt
         let isBusy = state.cluster.hasHangingLists || state.probe?.hasEnded == false
-        if isChange || last?.overview.sampledAt != state.overview.sampledAt { close() }
-        open = state
+        if isChange || isNewRefresh { close() }
+        pendingState = state
         let isDue = isBusy && state.time - (moments.last?.state.time ?? .zero) >= Self.busyInterval
         if isChange || isDue { close() }
     }
 
     /// Turns the newest recorded state into a moment, if it is not one yet.
     package mutating func close() {
-        guard var state = open.take() else { return }
-        let timeline = state.clusterLog.excerpt(since: recording)
+        guard var state = pendingState.take() else { return }
+        let timeline = state.clusterLog.excerpt(since: lastClusterLog)
         let items = state.queues.value?.items ?? []
-        let earlier = moments.last?.queues ?? []
-        let queues = items == lastQueues ? earlier : CompactQueue.all(of: items, after: earlier)
+        let earlierQueues = moments.last?.queues ?? []
+        let queues = items == lastQueues ? earlierQueues : CompactQueue.all(of: items, after: earlierQueues)
         lastQueues = items
-        recording = state.clusterLog
+        lastClusterLog = state.clusterLog
         state.history = History()
         state.clusterLog = ClusterLog()
         state.timeline.value = nil
-        state.clusterLog.precision = recording.precision
-        state.clusterLog.cluster = recording.cluster
+        state.clusterLog.precision = lastClusterLog.precision
+        state.clusterLog.cluster = lastClusterLog.cluster
         state.queues.value?.items = []
         // The page is kept, so the counts of all other queues are not needed.
         state.counted?.counts.entries = []
@@ -111,65 +113,72 @@ package struct StateHistory: Sendable {
 
     private var size = 0
 
-    private func size(at place: Int) -> Int { moments[place].size(after: moments[..<place].last) }
+    private func size(at index: Int) -> Int { moments[index].size(after: moments[..<index].last) }
 
     /// Drops the moment whose removal leaves the smallest gap in time relative to its age. The next moment takes over
     /// its events.
     private mutating func dropOne() {
         let now = moments[moments.count - 1].state.time
-        var eventAt: Duration?
-        var cheapest = (place: 0, cost: Double.infinity)
-        for place in 1..<moments.count - 2 {
-            let time = moments[place].state.time
-            if !moments[place].timeline.events.isEmpty { eventAt = time }
-            let isNearEvent =
-                eventAt.map { time - $0 < Self.eventReach } == true || !moments[place + 1].timeline.events.isEmpty
-            let gap = moments[place + 1].state.time - moments[place - 1].state.time
-            let cost = gap / max(now - time, .seconds(1)) * (isNearEvent ? Self.eventWeight : 1)
-            if cost < cheapest.cost { cheapest = (place, cost) }
+        var lastEventTime: Duration?
+        var cheapest = (index: 0, cost: Double.infinity)
+        // The first moment and the last two are always kept.
+        for index in 1..<moments.count - 2 {
+            let time = moments[index].state.time
+            if !moments[index].timeline.events.isEmpty { lastEventTime = time }
+            let followsEvent = lastEventTime.map { time - $0 < Self.eventReach } == true
+            let precedesEvent = !moments[index + 1].timeline.events.isEmpty
+            let isNearEvent = followsEvent || precedesEvent
+            let gap = moments[index + 1].state.time - moments[index - 1].state.time
+            let age = max(now - time, .seconds(1))
+            let cost = gap / age * (isNearEvent ? Self.eventWeight : 1)
+            if cost < cheapest.cost { cheapest = (index, cost) }
         }
-        size -= size(at: cheapest.place) + size(at: cheapest.place + 1)
-        let dropped = moments.remove(at: cheapest.place)
-        let events = dropped.timeline.events + moments[cheapest.place].timeline.events
-        moments[cheapest.place].timeline.events = events.suffix(Self.maxEventsPerMoment)
-        size += size(at: cheapest.place)
+        // The size of the next moment changes too, because it depends on the moment before it.
+        size -= size(at: cheapest.index) + size(at: cheapest.index + 1)
+        let droppedMoment = moments.remove(at: cheapest.index)
+        let events = droppedMoment.timeline.events + moments[cheapest.index].timeline.events
+        moments[cheapest.index].timeline.events = events.suffix(Self.maxEventsPerMoment)
+        size += size(at: cheapest.index)
     }
 
     /// The index of the last moment at or before `time`, or 0 if there is none.
     package func place(at time: Duration) -> Int { moments.lastIndex { $0.state.time <= time } ?? 0 }
 
     /// Rebuilds the full state of the moment at an index, including its history and cluster log.
-    package func state(at place: Int) -> MonitorState {
-        let start = moments[place].state.time - Self.chartTime
+    package func state(at targetIndex: Int) -> MonitorState {
+        let chartStart = moments[targetIndex].state.time - Self.chartTime
         var history = History()
-        var recording = ClusterLog()
+        var clusterLog = ClusterLog()
         var events: [ClusterTimeline.Event] = []
-        var state: MonitorState?
-        for (index, moment) in moments[...place].enumerated() {
+        var previousState: MonitorState?
+        for (index, moment) in moments[...targetIndex].enumerated() {
             events += moment.timeline.events
-            guard index + History.overviewCapacity > place else { continue }
-            var next = moment.state
-            if next.time >= start, index == place || next.queues.sampledAt != state?.queues.sampledAt {
-                next.queues.value?.items = CompactQueue.queues(of: moment.queues)
-                if let (page, time) = next.exchanges.news(since: state?.exchanges) {
+            let fitsInHistory = index + History.overviewCapacity > targetIndex
+            guard fitsInHistory else { continue }
+            var currentState = moment.state
+            if currentState.time >= chartStart,
+                index == targetIndex || currentState.queues.sampledAt != previousState?.queues.sampledAt
+            {
+                currentState.queues.value?.items = CompactQueue.queues(of: moment.queues)
+                if let (page, time) = currentState.exchanges.news(since: previousState?.exchanges) {
                     history.record(exchanges: page.items, at: time)
                 }
             }
-            if next.time >= start {
+            if currentState.time >= chartStart {
                 var timeline = moment.timeline
                 // If an event was reported twice, the later text is the complete one.
-                timeline.events = index == place ? events : []
-                recording.merge(timeline, isPolled: !next.recordsTimeline)
+                timeline.events = index == targetIndex ? events : []
+                clusterLog.merge(timeline, isPolled: !currentState.recordsTimeline)
             }
-            history.replay(next, after: state)
-            state = next
+            history.replay(currentState, after: previousState)
+            previousState = currentState
         }
-        var whole = state ?? moments[place].state
-        recording.precision = whole.clusterLog.precision
-        recording.cluster = whole.cluster
-        whole.history = history
-        whole.clusterLog = recording
-        return whole
+        var fullState = previousState ?? moments[targetIndex].state
+        clusterLog.precision = fullState.clusterLog.precision
+        clusterLog.cluster = fullState.cluster
+        fullState.history = history
+        fullState.clusterLog = clusterLog
+        return fullState
     }
 
     /// Goes to a moment, and returns its state. `now` is the state to come back to.
@@ -182,10 +191,12 @@ package struct StateHistory: Sendable {
     /// Goes some moments back or forward. Returns the state to show, or nil if there is none in that direction. Going
     /// forward from the last moment leads to the present, if there is one.
     package mutating func step(_ step: Int, from now: MonitorState) -> MonitorState? {
-        let newest = open == nil ? moments.count - 1 : moments.count
-        let place = (shownTime.map(place(at:)) ?? newest) + step
-        if place >= newest, present != nil { return leave() }
-        return moments.indices.contains(place) ? show(place, from: now) : nil
+        // The present is the last moment, unless a newer state is still pending.
+        let presentIndex = pendingState == nil ? moments.count - 1 : moments.count
+        let shownIndex = shownTime.map(place(at:)) ?? presentIndex
+        let targetIndex = shownIndex + step
+        if targetIndex >= presentIndex, present != nil { return leave() }
+        return moments.indices.contains(targetIndex) ? show(targetIndex, from: now) : nil
     }
 
     /// Returns to the present. The result is the newest state; nil if the screen shows it already, or in a replay.

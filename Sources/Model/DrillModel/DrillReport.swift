@@ -17,7 +17,7 @@ package struct DrillReport: Hashable, Sendable, Codable {
 
         /// Whether `left` is a milder verdict than `right`.
         package static func < (left: Verdict, right: Verdict) -> Bool {
-            allCases.firstIndex(of: left) ?? 0 < allCases.firstIndex(of: right) ?? 0
+            (allCases.firstIndex(of: left) ?? 0) < (allCases.firstIndex(of: right) ?? 0)
         }
     }
 
@@ -82,7 +82,9 @@ package struct DrillReport: Hashable, Sendable, Codable {
     /// Sets the drill's verdict to the worst verdict of its experiments. If there was a problem, the verdict is at best
     /// ``Verdict/unfinished``. If the main experiment was skipped, the verdict cannot be ``Verdict/holds``.
     package mutating func finish() {
-        verdict = (checks.map { $0.verdict ?? .unfinished } + [problems.isEmpty ? .skipped : .unfinished]).max()
+        let checkVerdicts = checks.map { $0.verdict ?? .unfinished }
+        let mildestPossibleVerdict: Verdict = problems.isEmpty ? .skipped : .unfinished
+        verdict = (checkVerdicts + [mildestPossibleVerdict]).max()
         if verdict == .holds, checks.contains(where: { $0.isMain && $0.verdict == .skipped }) { verdict = .skipped }
     }
 }

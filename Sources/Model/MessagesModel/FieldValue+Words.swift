@@ -52,7 +52,8 @@ extension FieldValue {
 
     /// The value as seconds since 1970; nil if it is not a plausible time.
     package var seconds: Int? {
-        let number = if case .timestamp(let number) = self { Int(clamping: number) } else { integer.map(Int.init) }
+        let number =
+            if case .timestamp(let timestamp) = self { Int(clamping: timestamp) } else { integer.map(Int.init) }
         return number.flatMap { (0..<Self.maxPlausibleSeconds).contains($0) ? $0 : nil }
     }
 

@@ -44,11 +44,14 @@ extension ReadMessage {
     ///
     /// Expiring in a framework's delay queue is not a failure.
     package var failure: MessageFailure? {
-        let deaths = deaths.filter { death in death.queue.map { !Self.isEndOfDelay(death.reason, in: $0) } == true }
+        let deaths = deaths.filter { death in
+            guard let queue = death.queue else { return false }
+            return !Self.isEndOfDelay(death.reason, in: queue)
+        }
         if let death = deaths.first(where: { $0.reason == "rejected" || $0.reason == "delivery_limit" }) {
             return failure(at: death)
         }
-        if let noted = notedFailure { return noted }
+        if let frameworkFailure { return frameworkFailure }
         if let death = deaths.first { return failure(at: death) }
         // Without a usable `x-death` entry, fall back on the headers that summarise the last and first deaths.
         for prefix in ["x-last-death-", "x-first-death-"] {
@@ -68,7 +71,9 @@ extension ReadMessage {
 
     /// The main line of the error that an application or a framework has noted.
     package var error: String? {
-        if let own = text(in: .header("error")) ?? text(in: .header("x-error")) { return Self.firstLine(of: own) }
+        if let applicationError = text(in: .header("error")) ?? text(in: .header("x-error")) {
+            return Self.firstLine(of: applicationError)
+        }
         for profile in FrameworkProfile.all {
             guard let text = text(in: profile.error, of: profile) else { continue }
             return profile.isTraceback ? Self.exception(inTraceback: text) : Self.firstLine(of: text)
@@ -97,7 +102,8 @@ extension ReadMessage {
         return isOfFramework ? FrameworkProfile.workQueue(ofSchedulingQueue: queue) ?? queue : queue
     }
 
-    private var notedFailure: MessageFailure? {
+    /// The failure that a framework has recorded in the message's headers or body; nil if there is none.
+    private var frameworkFailure: MessageFailure? {
         var failure = MessageFailure(reason: MessageFailure.frameworkReason, origins: [])
         for profile in FrameworkProfile.all {
             switch profile.origin {
@@ -162,7 +168,8 @@ extension MessageFailure.Origin {
     fileprivate static func queue(atAddress address: String) -> Self? {
         guard let url = URLComponents(string: address) else { return nil }
         let path = url.percentEncodedPath.split(separator: "/").compactMap { String($0).removingPercentEncoding }
-        guard let last = path.last, path.count <= 2 else { return nil }
-        return .queue(url.queryItems?.first { $0.name == "queue" }?.value ?? last, vhost: path.dropLast().first)
+        guard let endpointName = path.last, path.count <= 2 else { return nil }
+        let queueParameter = url.queryItems?.first { $0.name == "queue" }?.value
+        return .queue(queueParameter ?? endpointName, vhost: path.dropLast().first)
     }
 }

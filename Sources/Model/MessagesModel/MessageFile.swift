@@ -45,8 +45,8 @@ package final class MessageFileReader: @unchecked Sendable {
         descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         var status = stat()
         guard descriptor >= 0, fstat(descriptor, &status) == 0 else { throw MessageFileError(cannot: "read", path) }
-        let changed = (try? FileManager.default.attributesOfItem(atPath: path))?[.modificationDate] as? Date
-        identity = "\(status.st_dev)-\(status.st_ino)-\(status.st_size)-\((changed ?? Date()).timeIntervalSince1970)"
+        let modifiedAt = (try? FileManager.default.attributesOfItem(atPath: path))?[.modificationDate] as? Date
+        identity = "\(status.st_dev)-\(status.st_ino)-\(status.st_size)-\((modifiedAt ?? Date()).timeIntervalSince1970)"
         size = Int(status.st_size)
         guard status.st_mode & S_IFMT == S_IFREG else { throw MessageFileError("\(path) is not a regular file") }
     }
@@ -62,16 +62,20 @@ package final class MessageFileReader: @unchecked Sendable {
     /// The checksum of the whole lines within the first `limit` bytes. The reader keeps its position.
     func checksum(upTo limit: Int) throws(MessageFileError) -> Checksum {
         var chunk = [UInt8](repeating: 0, count: Self.checksumChunkBytes)
-        var all = Checksum()
+        var allBytesRead = Checksum()
         var wholeLines = Checksum()
-        while all.bytes < limit {
-            let count = pread(descriptor, &chunk, min(chunk.count, limit - all.bytes), off_t(all.bytes))
+        while allBytesRead.bytes < limit {
+            let count = pread(
+                descriptor, &chunk, min(chunk.count, limit - allBytesRead.bytes), off_t(allBytesRead.bytes))
             guard count >= 0 else { throw MessageFileError(cannot: "read", path) }
             if count == 0 { break }
-            if let end = chunk[..<count].lastIndex(of: newline) {
-                wholeLines = Checksum(bytes: all.bytes + end + 1, crc: crc32(all.crc, chunk, UInt32(end + 1)))
+            if let lastNewline = chunk[..<count].lastIndex(of: newline) {
+                wholeLines = Checksum(
+                    bytes: allBytesRead.bytes + lastNewline + 1,
+                    crc: crc32(allBytesRead.crc, chunk, UInt32(lastNewline + 1)))
             }
-            all = Checksum(bytes: all.bytes + count, crc: crc32(all.crc, chunk, UInt32(count)))
+            allBytesRead = Checksum(
+                bytes: allBytesRead.bytes + count, crc: crc32(allBytesRead.crc, chunk, UInt32(count)))
         }
         return wholeLines
     }
@@ -102,21 +106,21 @@ package final class MessageFileReader: @unchecked Sendable {
 
     /// The next line, and whether it ended with a newline; nil at the end of the file.
     func nextLine() throws(MessageFileError) -> (text: Data, isEnded: Bool)? {
-        var searched = 0
+        var searchedBytes = 0
         while true {
             let text: Data? = buffer.withUnsafeBytes { bytes in
-                guard let base = bytes.baseAddress.map({ $0 + start }),
-                    let end = memchr(base + searched, Int32(newline), bytes.count - start - searched)
+                guard let lineStart = bytes.baseAddress.map({ $0 + start }),
+                    let lineEnd = memchr(lineStart + searchedBytes, Int32(newline), bytes.count - start - searchedBytes)
                 else { return nil }
-                return Data(bytes: base, count: UnsafeRawPointer(end) - base)
+                return Data(bytes: lineStart, count: UnsafeRawPointer(lineEnd) - lineStart)
             }
             if let text {
                 start += text.count + 1
                 line += 1
                 return (text, true)
             }
-            searched = buffer.count - start
-            guard searched < Self.maxLineLength else {
+            searchedBytes = buffer.count - start
+            guard searchedBytes < Self.maxLineLength else {
                 throw MessageFileError("line \(line + 1) of \(path) is too long")
             }
             guard try fill() else { break }
@@ -177,9 +181,11 @@ package final class MessageFileWriter: @unchecked Sendable {
             guard futimens(descriptor, nil) == 0 else { throw MessageFileError(cannot: "write", path) }
         }
         // Sync the directory too. Otherwise a power failure could lose the file's directory entry.
-        let folder = open(URL(filePath: path).deletingLastPathComponent().path(percentEncoded: false), O_RDONLY)
-        defer { Foundation.close(folder) }
-        guard fchmod(descriptor, 0o600) == 0, fsync(folder) == 0 else { throw MessageFileError(cannot: "write", path) }
+        let directory = open(URL(filePath: path).deletingLastPathComponent().path(percentEncoded: false), O_RDONLY)
+        defer { Foundation.close(directory) }
+        guard fchmod(descriptor, 0o600) == 0, fsync(directory) == 0 else {
+            throw MessageFileError(cannot: "write", path)
+        }
     }
 
     /// Creates a new file, and its directory with mode 0700 if that is missing.
@@ -214,9 +220,9 @@ package final class MessageFileWriter: @unchecked Sendable {
             tail = bytes + tail
         }
         let unendedLine = Data(tail.split(separator: newline, omittingEmptySubsequences: false).last ?? Data())
-        let isTruncated =
-            unendedLine.starts(with: #"{"body"#.utf8.prefix(unendedLine.count))
-            && (try? JSONSerialization.jsonObject(with: unendedLine)) == nil
+        // The keys are sorted, so every line that a save writes begins with the body.
+        let beginsLikeMessage = unendedLine.starts(with: #"{"body"#.utf8.prefix(unendedLine.count))
+        let isTruncated = beginsLikeMessage && (try? JSONSerialization.jsonObject(with: unendedLine)) == nil
         // Check that the file begins with a saved message, unless the truncated line is all that it contains.
         if !isTruncated || unendedLine.count < size {
             do { _ = try reader.next() } catch { throw MessageFileError("\(path) has other contents; use a new name") }
@@ -243,47 +249,51 @@ package final class MessageFileWriter: @unchecked Sendable {
     }
 
     private func write(_ bytes: Data) throws(MessageFileError) {
-        var done = 0
-        while done < bytes.count {
+        var bytesWritten = 0
+        while bytesWritten < bytes.count {
             let count = bytes.withUnsafeBytes {
-                Foundation.write(descriptor, $0.baseAddress.map { $0 + done }, $0.count - done)
+                Foundation.write(descriptor, $0.baseAddress.map { $0 + bytesWritten }, $0.count - bytesWritten)
             }
             guard count > 0 else { break }
-            done += count
+            bytesWritten += count
         }
-        guard done == bytes.count, fsync(descriptor) == 0 else {
+        guard bytesWritten == bytes.count, fsync(descriptor) == 0 else {
             let failure = MessageFileError(cannot: "write", path)
             // If this fails too, the next save removes the partial line.
             _ = ftruncate(descriptor, size)
             throw failure
         }
-        try check(size: size + off_t(done))
-        size += off_t(done)
+        try check(size: size + off_t(bytesWritten))
+        size += off_t(bytesWritten)
     }
 
     /// Checks that the file is still in place. Writing to a removed file succeeds, but its contents vanish when it is
     /// closed.
     private func check(size expected: off_t) throws(MessageFileError) {
-        var opened = stat()
-        var named = stat()
-        guard fstat(descriptor, &opened) == 0 else { throw MessageFileError(cannot: "write", path) }
+        var openFile = stat()
+        var fileAtPath = stat()
+        guard fstat(descriptor, &openFile) == 0 else { throw MessageFileError(cannot: "write", path) }
         isNew = false
-        guard opened.st_size == expected else {
+        guard openFile.st_size == expected else {
             throw MessageFileError("another program changed \(path), so the messages saved so far may be lost")
         }
         // All is well if the path still refers to the open file. Otherwise, undo the last write.
-        if stat(path, &named) == 0, (named.st_dev, named.st_ino) == (opened.st_dev, opened.st_ino) { return }
+        if stat(path, &fileAtPath) == 0, fileAtPath.st_dev == openFile.st_dev, fileAtPath.st_ino == openFile.st_ino {
+            return
+        }
         _ = ftruncate(descriptor, size)
-        guard opened.st_nlink == 0, size > 0 else {
+        let wasDeleted = openFile.st_nlink == 0
+        guard wasDeleted, size > 0 else {
             throw MessageFileError("\(path) was moved or removed during the save")
         }
         // The file was deleted, but its contents can still be copied through the open descriptor.
-        let rescue = path + ".rescued"
-        do throws(MessageFileError) { try copy(to: MessageFileWriter(path: rescue, mayExist: false)) } catch {
+        let rescuePath = path + ".rescued"
+        do throws(MessageFileError) { try copy(to: MessageFileWriter(path: rescuePath, mayExist: false)) } catch {
             throw MessageFileError(
                 "\(path) was removed during the save, and the messages saved so far are lost (\(error))")
         }
-        throw MessageFileError("\(path) was removed during the save; the messages saved so far are now in \(rescue)")
+        throw MessageFileError(
+            "\(path) was removed during the save; the messages saved so far are now in \(rescuePath)")
     }
 
     private func copy(to other: MessageFileWriter) throws(MessageFileError) {

@@ -104,10 +104,10 @@ package struct MoveOrder: Hashable, Sendable {
     /// Applies this order to messages that are already held. `waiting` is the number of unread messages in their queue.
     package func listing(_ held: [ReadMessage], waiting: Int) -> MoveOrder {
         var order = self
-        let chosen = Array(held.filter(selection.matches).prefix(count))
-        order.source = .listed(chosen)
-        order.remainder = keeps ? 0 : min(waiting, count - chosen.count)
-        order.count = chosen.count + order.remainder
+        let selectedMessages = Array(held.filter(selection.matches).prefix(count))
+        order.source = .listed(selectedMessages)
+        order.remainder = keeps ? 0 : min(waiting, count - selectedMessages.count)
+        order.count = selectedMessages.count + order.remainder
         return order
     }
 

@@ -58,18 +58,18 @@ package struct MessageSelection: Hashable, Sendable {
 
     private static func condition(_ word: Substring) throws(Problem) -> Condition {
         func unquoted(_ text: Substring) -> String {
-            String(text.count > 1 && text.first == "\"" && text.last == "\"" ? text.dropFirst().dropLast() : text)
+            let isQuoted = text.count > 1 && text.first == "\"" && text.last == "\""
+            return String(isQuoted ? text.dropFirst().dropLast() : text)
         }
-        if word.count > 1, word.first == "!", word.dropFirst().first != "!" {
-            return .not(try condition(word.dropFirst()))
-        }
+        let isNegated = word.count > 1 && word.first == "!" && word.dropFirst().first != "!"
+        if isNegated { return .not(try condition(word.dropFirst())) }
         if word.hasPrefix("age>") { return .olderThan(try seconds(word.dropFirst(4))) }
         if word.hasPrefix("age<") { return .youngerThan(try seconds(word.dropFirst(4))) }
-        guard word.first != "\"", let sign = word.firstIndex(of: "=") else {
+        guard word.first != "\"", let equalsSign = word.firstIndex(of: "=") else {
             return .text(unquoted(word).utf8.map(lowercased))
         }
-        let name = String(word[..<sign])
-        let value = unquoted(word[sign...].dropFirst())
+        let name = String(word[..<equalsSign])
+        let value = unquoted(word[equalsSign...].dropFirst())
         if name.isEmpty { throw Problem(text: "'\(word)' has no header name before the =") }
         if name == "reason", !reasons.contains(value) {
             throw Problem(text: "the reason must be one of \(reasons.joined(separator: ", "))")
@@ -78,11 +78,11 @@ package struct MessageSelection: Hashable, Sendable {
     }
 
     private static func seconds(_ text: Substring) throws(Problem) -> Int {
-        let units: [Character: Int] = ["s": 1, "m": 60, "h": 3600, "d": 86_400]
-        guard let unit = text.last.flatMap({ units[$0] }), let number = UInt32(text.dropLast()) else {
+        let secondsByUnit: [Character: Int] = ["s": 1, "m": 60, "h": 3600, "d": 86_400]
+        guard let unitSeconds = text.last.flatMap({ secondsByUnit[$0] }), let number = UInt32(text.dropLast()) else {
             throw Problem(text: "the age must be a number with s, m, h or d, such as age>2h")
         }
-        return Int(number) * unit
+        return Int(number) * unitSeconds
     }
 
     /// Whether all conditions hold. An age counts up to the time at which the message was read.
@@ -105,22 +105,23 @@ package struct MessageSelection: Hashable, Sendable {
     }
 
     private static func lowercased(_ byte: UInt8) -> UInt8 {
-        let isUppercase = byte &- UInt8(ascii: "A") < 26
-        return isUppercase ? byte | 0x20 : byte
+        let isUppercase = byte >= UInt8(ascii: "A") && byte <= UInt8(ascii: "Z")
+        let lowercaseBit: UInt8 = 0x20
+        return isUppercase ? byte | lowercaseBit : byte
     }
 
     /// Searches bytes, because a body need not be text.
-    private static func contains(_ wanted: [UInt8], in bytes: [UInt8]) -> Bool {
+    private static func contains(_ lowercaseText: [UInt8], in bytes: [UInt8]) -> Bool {
         var start = 0
-        var matched = 0
-        while matched < wanted.count, start + wanted.count <= bytes.count {
-            if lowercased(bytes[start + matched]) == wanted[matched] {
-                matched += 1
+        var matchLength = 0
+        while matchLength < lowercaseText.count, start + lowercaseText.count <= bytes.count {
+            if lowercased(bytes[start + matchLength]) == lowercaseText[matchLength] {
+                matchLength += 1
             } else {
                 start += 1
-                matched = 0
+                matchLength = 0
             }
         }
-        return matched == wanted.count
+        return matchLength == lowercaseText.count
     }
 }

@@ -49,7 +49,7 @@ package struct MoveCaveats: Hashable, Sendable {
             (withNewKey, "got the queue's name as the routing key"),
             (withNewDeadLetterRoute, "will take another route if dead-lettered"),
         ]
-        var clauses = counts.filter { $0.0 > 0 }.map { "\($0.grouped) \($1)" }
+        var clauses = counts.filter { count, _ in count > 0 }.map { count, change in "\(count.grouped) \(change)" }
         if !sharedTargets.isEmpty {
             clauses.append("Warren cannot tell whether other publishers made \(list(sharedTargets)) drop messages")
         }

@@ -33,11 +33,11 @@ package struct MoveNotice: Hashable, Sendable {
         if plan.restoresWithoutRetryRoute { warnings.append(Self.withoutRetryRoute("Some messages")) }
         if let source = plan.source, order.source == .queue || order.remainder > 0 { describe(source, order) }
         if order.publishes {
-            let earlierWarnings = warnings.count
+            let earlierWarningCount = warnings.count
             if !order.listed.isEmpty { describeListed(plan) }
             if order.listed.isEmpty || order.remainder > 0 { describeUnread(plan) }
             warnOfOtherPublishers()
-            targetWarnings = Array(warnings.dropFirst(earlierWarnings))
+            targetWarnings = Array(warnings.dropFirst(earlierWarningCount))
         }
         warnings += OtherProtocol.allCases.filter(plan.protocols.contains).map(\.warning)
         if plan.target?.isAdministrator == false, order.target == .origin || plan.targetQueue != nil {
@@ -79,7 +79,8 @@ package struct MoveNotice: Hashable, Sendable {
                     "dropped"
                 }
             let sentence = hazard.sentence(whenHeldBy: source.queue.name, fate: fate)
-            warnings.append(order.holdsMessages || !hazard.deadLetters ? sentence : Self.onFailure + sentence)
+            let appliesOnlyOnFailure = !order.holdsMessages && hazard.deadLetters
+            warnings.append(appliesOnlyOnFailure ? Self.onFailure + sentence : sentence)
         }
         guard order.holdsMessages else { return }
         if let delay = source.retryDelay {
@@ -96,17 +97,18 @@ package struct MoveNotice: Hashable, Sendable {
     // MARK: The target
 
     private mutating func warn(of losses: some Sequence<(queue: String, hazard: Hazard)>, _ order: MoveOrder) {
-        var found: [(hazard: Hazard, queues: Set<ExactName>)] = []
+        var queuesByHazard: [(hazard: Hazard, queues: Set<ExactName>)] = []
         for (queue, hazard) in losses {
-            if let index = found.firstIndex(where: { $0.hazard == hazard }) {
-                found[index].queues.insert(queue.exact)
+            if let index = queuesByHazard.firstIndex(where: { $0.hazard == hazard }) {
+                queuesByHazard[index].queues.insert(queue.exact)
             } else {
-                found.append((hazard, [queue.exact]))
+                queuesByHazard.append((hazard, [queue.exact]))
             }
         }
-        for (hazard, queues) in found {
-            let more = queues.count > 1 ? " The same goes for \((queues.count - 1).counting("other queue"))." : ""
-            warnings.append(hazard.sentence(whenAddedTo: queues.min()?.wrappedValue ?? "") + more)
+        for (hazard, queues) in queuesByHazard {
+            let otherQueues =
+                queues.count > 1 ? " The same goes for \((queues.count - 1).counting("other queue"))." : ""
+            warnings.append(hazard.sentence(whenAddedTo: queues.min()?.wrappedValue ?? "") + otherQueues)
             warnsOfTarget = true
             if !order.keeps, !order.isRestore { foreseesCopy = true }
         }
@@ -136,49 +138,51 @@ package struct MoveNotice: Hashable, Sendable {
 
     private mutating func describeListed(_ plan: MovePlan) {
         var router = MoveRouter(plan)
-        var counts: [ExactName: Int] = [:]
-        var staying: [StayReason: Int] = [:]
-        var newExchange = 0
-        var newKey = 0
-        var redirected = 0
-        var dropped = 0
-        var withoutRetries = 0
+        var countsByQueue: [ExactName: Int] = [:]
+        var countsByStayReason: [StayReason: Int] = [:]
+        var newExchangeCount = 0
+        var newKeyCount = 0
+        var redirectedCount = 0
+        var droppedCount = 0
+        var lostRetryRouteCount = 0
         var losses: [(queue: String, hazard: Hazard)] = []
         for message in plan.order.listed {
             switch router.decide(message) {
-            case .stays(let reason): staying[reason, default: 0] += 1
+            case .stays(let reason): countsByStayReason[reason, default: 0] += 1
             case .goes(let placement):
                 let name = placement.queues.first?.queue.name ?? ""
-                counts[name.exact, default: 0] += 1
-                if placement.change == .exchange { newExchange += 1 }
-                if placement.change == .key { newKey += 1 }
-                if placement.losesRetryRoute { withoutRetries += 1 }
+                countsByQueue[name.exact, default: 0] += 1
+                if placement.change == .exchange { newExchangeCount += 1 }
+                if placement.change == .key { newKeyCount += 1 }
+                if placement.losesRetryRoute { lostRetryRouteCount += 1 }
                 noteLimits(of: placement.queues, plan)
                 if placement.deadLetters == .dropped {
-                    dropped += 1
+                    droppedCount += 1
                 } else if placement.deadLetters != .none {
-                    redirected += 1
+                    redirectedCount += 1
                 }
                 let subject = placement.queues.count == 1 ? name : "a queue at the target"
                 losses += plan.losses(of: message, at: placement).map { (subject, $0) }
             }
         }
         warn(of: losses, plan.order)
-        if dropped > 0 { warnings.append(Self.withoutDeadLetterRoute(dropped.counting("message"))) }
-        if withoutRetries > 0 { warnings.append(Self.withoutRetryRoute(withoutRetries.counting("message"))) }
-        if plan.order.target == .origin { destinations = Self.destinations(counts) }
-        warnings += StayReason.allCases.compactMap { reason in staying[reason].map { reason.clause(count: $0) + "." } }
-        if redirected > 0 {
+        if droppedCount > 0 { warnings.append(Self.withoutDeadLetterRoute(droppedCount.counting("message"))) }
+        if lostRetryRouteCount > 0 { warnings.append(Self.withoutRetryRoute(lostRetryRouteCount.counting("message"))) }
+        if plan.order.target == .origin { destinations = Self.destinations(countsByQueue) }
+        warnings += StayReason.allCases.compactMap { reason in
+            countsByStayReason[reason].map { reason.clause(count: $0) + "." }
+        }
+        if redirectedCount > 0 {
             warnings.append(
-                "\(redirected.counting("message")) cannot keep the same routing keys, and will go to different queues than "
+                "\(redirectedCount.counting("message")) cannot keep the same routing keys, and will go to different queues than "
                     + "before if dead-lettered.")
         }
-        if newKey > 0 {
-            details.append("The routing key of \(newKey.counting("message")) changes to the name of the queue.")
+        if newKeyCount > 0 {
+            details.append("The routing key of \(newKeyCount.counting("message")) changes to the name of the queue.")
         }
-        if newExchange > 0 {
+        if newExchangeCount > 0 {
             details.append(
-                "The exchange of \(newExchange.counting("message")) changes to the default exchange, because the original "
+                "The exchange of \(newExchangeCount.counting("message")) changes to the default exchange, because the original "
                     + "one does not lead to this queue alone. The routing key stays the same.")
         }
     }
@@ -235,9 +239,8 @@ package struct MoveNotice: Hashable, Sendable {
 
     /// Formats each count like "7 to billing", the largest count first.
     package static func destinations(_ counts: [ExactName: Int]) -> [String] {
-        counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map {
-            "\($0.value.grouped) to \($0.key.wrappedValue)"
-        }
+        let largestFirst = counts.sorted { $0.value == $1.value ? $0.key < $1.key : $0.value > $1.value }
+        return largestFirst.map { queue, count in "\(count.grouped) to \(queue.wrappedValue)" }
     }
 }
 
@@ -278,11 +281,11 @@ extension Hazard {
                 case .olderMember(let node, nil):
                     "Putting a message back may count as a failed delivery, because the version of \(node) is unknown."
                 }
-            let which =
+            let affectedMessages =
                 limit == 0
                 ? "With a delivery limit of 0, every message"
                 : "A message that has reached the delivery limit of \(limit.grouped)"
-            return "\(cause) \(which) is then \(fate)."
+            return "\(cause) \(affectedMessages) is then \(fate)."
         case .overDeliveryLimit(let limit):
             return
                 "A dead letter keeps its failed deliveries from earlier queues. If they exceed the delivery limit of "

@@ -37,11 +37,11 @@ package struct MovePlan: Sendable {
     package static func read(
         _ order: MoveOrder, at endpoint: any Inspecting, to other: (endpoint: any Inspecting, vhost: String)? = nil
     ) async throws(EndpointError) -> MovePlan {
-        let what = order.isLook ? "the reading" : "the move"
+        let operation = order.isLook ? "the reading" : "the move"
         do throws(EndpointError) {
             return try await MovePlan(order, at: endpoint, to: other)
         } catch {
-            throw error == .cancelled ? error : .notBegun(what, reason: error.reason)
+            throw error == .cancelled ? error : .notBegun(operation, reason: error.reason)
         }
     }
 
@@ -66,23 +66,25 @@ package struct MovePlan: Sendable {
             return
         }
         // If the target is in the same vhost, its topology is also the source's and need not be read again.
-        let known = isAway ? nil : target
+        let sourceTopology = isAway ? nil : target
         (source, protocols) = try await concurrently { () throws(EndpointError) -> QueueBehaviour? in
             guard order.takesFromQueue else { return nil }
             if let problem = order.from.name.amqpProblem { throw .notBegun("", reason: problem) }
-            return try await .read(order.from, at: endpoint, in: known)
+            return try await .read(order.from, at: endpoint, in: sourceTopology)
         } and: { () throws(EndpointError) -> Set<OtherProtocol> in
             guard order.target != .nowhere else { return [] }
+            // Only the messages of a tail have neither a delivery tag nor an offset.
             let isTail = order.listed.first.map { $0.tag == nil && $0.offset == nil } ?? false
             return try await OtherProtocol.ofClients(
-                feeding: [order.from.name], in: order.from.vhost, areQueues: !isTail, at: endpoint, known: known
+                feeding: [order.from.name], in: order.from.vhost, areQueues: !isTail, at: endpoint,
+                known: sourceTopology
             )
             .union(order.listed.compactMap(OtherProtocol.init(of:)))
         }
         if source?.queue.type == .stream { throw .notBegun("", reason: "\(order.from.name) is a stream") }
-        var undelivered = QueueBehaviour.Message()
-        undelivered.deliveryCount = 0
-        survivesFirstReturn = source?.hazards(returning: undelivered, heldSince: nil).isEmpty != false
+        var undeliveredMessage = QueueBehaviour.Message()
+        undeliveredMessage.deliveryCount = 0
+        survivesFirstReturn = source?.hazards(returning: undeliveredMessage, heldSince: nil).isEmpty != false
         guard order.publishes, order.safetyCopies == nil else { return }
         let wasWarned =
             order.isReviewed ? MoveNotice(self).warnsOfTarget : expectedOrigins.contains { !$0.losses().isEmpty }
@@ -143,13 +145,12 @@ package struct MovePlan: Sendable {
         -> Set<ExactName>
     {
         guard let target, !exchanges.isEmpty else { return [] }
-        let present = try await VhostTopology.read(target.vhost, at: endpoint)
+        let currentTopology = try await VhostTopology.read(target.vhost, at: endpoint)
         func queues(in topology: VhostTopology) -> Set<ExactName> {
             Set(exchanges.flatMap { topology.route(from: $0.wrappedValue, keys: nil).queues })
         }
-        return queues(in: present).subtracting(queues(in: target)).filter {
-            !$0.wrappedValue.hasPrefix(TailOrder.queuePrefix)
-        }
+        let newQueues = queues(in: currentTopology).subtracting(queues(in: target))
+        return newQueues.filter { !$0.wrappedValue.hasPrefix(TailOrder.queuePrefix) }
     }
 
     /// The limits of a target queue that this order could exceed; nil if there are none.
@@ -160,7 +161,8 @@ package struct MovePlan: Sendable {
             capacity.maxLength = nil
             if order.body == nil { capacity.maxBytes = nil }
         }
-        return capacity.maxLength != nil || capacity.maxBytes != nil || capacity.dropsAtOnce ? capacity : nil
+        let hasLimit = capacity.maxLength != nil || capacity.maxBytes != nil || capacity.dropsAtOnce
+        return hasLimit ? capacity : nil
     }
 
     /// Why this order must not be carried out with a shovel; nil if a shovel is safe.
@@ -200,7 +202,7 @@ package struct MovePlan: Sendable {
     /// the end; otherwise it is put back only if the move fails.
     package func losses(returning message: ReadMessage, isHeld: Bool) -> [Hazard] {
         // Fast path for most messages of a plain move.
-        if !isHeld, survivesFirstReturn, message.counts == (0, 0) { return [] }
+        if !isHeld, survivesFirstReturn, message.wasNeverReturned { return [] }
         return source?.losses(returning: message.facts, heldSince: isHeld ? message.receivedAt / 1_000 : nil) ?? []
     }
 
@@ -218,8 +220,9 @@ package struct MovePlan: Sendable {
         if facts.ttl != nil, source?.keepsDeadLetter(of: facts) != true { facts.ttl = nil }
         facts.keys = placement.keys
         if order.target == .origin { facts.deadLetteredBy = [] }
-        let losses = placement.queues.map { $0.losses(adding: facts) }
-        return losses.contains(where: \.isEmpty) ? [] : losses.flatMap { $0 }
+        let lossesByQueue = placement.queues.map { $0.losses(adding: facts) }
+        let isSafeInOneQueue = lossesByQueue.contains(where: \.isEmpty)
+        return isSafeInOneQueue ? [] : lossesByQueue.flatMap { $0 }
     }
 }
 
@@ -227,15 +230,20 @@ extension ReadMessage {
     /// The routing key and the keys in the `CC` header. An earlier move or save may have renamed that header to
     /// `CC-moved`.
     var keys: [RoutingKey] {
-        guard case .array(let more)? = properties.headers?["CC"] ?? properties.headers?["CC-moved"] else {
+        guard case .array(let ccKeys)? = properties.headers?["CC"] ?? properties.headers?["CC-moved"] else {
             return [key]
         }
-        return [key] + more.compactMap(\.bytes)
+        return [key] + ccKeys.compactMap(\.bytes)
     }
 
     var counts: (delivery: Int, acquired: Int) {
         func count(_ header: String) -> Int { properties.headers?[header]?.integer.map(Int.init) ?? 0 }
         return (count("x-delivery-count"), count("x-acquired-count"))
+    }
+
+    fileprivate var wasNeverReturned: Bool {
+        let (deliveryCount, acquiredCount) = counts
+        return deliveryCount == 0 && acquiredCount == 0
     }
 
     var facts: QueueBehaviour.Message {

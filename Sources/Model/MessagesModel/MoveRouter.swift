@@ -95,11 +95,11 @@ package struct MoveRouter: Sendable {
     }
 
     /// The cache of decisions is cleared when it has this many entries.
-    private static let maxRemembered = 1_000
+    private static let maxCachedDecisions = 1_000
 
     /// The order, and what was read of its source and its target.
     package let plan: MovePlan
-    private var remembered: [Address: Decision] = [:]
+    private var cachedDecisions: [Address: Decision] = [:]
     private var missingPermissions: Set<WritePermission> = []
 
     /// Creates a router. Use one for each move, because it caches its decisions.
@@ -109,7 +109,7 @@ package struct MoveRouter: Sendable {
     package mutating func avoid(_ missing: Set<WritePermission>) {
         guard !missing.isEmpty else { return }
         missingPermissions.formUnion(missing)
-        remembered.removeAll()
+        cachedDecisions.removeAll()
     }
 
     private func isPermitted(_ placement: Placement) -> Bool {
@@ -135,8 +135,10 @@ package struct MoveRouter: Sendable {
     private mutating func route(_ message: ReadMessage) -> Decision {
         let order = plan.order
         guard order.selection.matches(message) else { return .stays(.unselected) }
-        if order.target != .nowhere, !order.keeps, !order.isRestore, !order.allowsConversion,
-            let other = OtherProtocol(of: message), !plan.protocols.contains(other)
+        // A copy that lacks the fields of another protocol must not replace its original unless the user was warned.
+        let replacesOriginal = order.target != .nowhere && !order.keeps && !order.isRestore
+        if replacesOriginal, !order.allowsConversion, let otherProtocol = OtherProtocol(of: message),
+            !plan.protocols.contains(otherProtocol)
         {
             return .stays(.otherProtocol)
         }
@@ -148,8 +150,8 @@ package struct MoveRouter: Sendable {
             guard let failure = message.failure else { return .stays(.noOrigin) }
             address = Address(origins: failure.origins, exchange: failure.exchange?.exact, keys: failure.keys)
         }
-        if let known = remembered[address] { return known }
-        if remembered.count == Self.maxRemembered { remembered.removeAll() }
+        if let decision = cachedDecisions[address] { return decision }
+        if cachedDecisions.count == Self.maxCachedDecisions { cachedDecisions.removeAll() }
         let decision: Decision =
             if order.conversionLeg == .out {
                 park(address, topology)
@@ -160,7 +162,7 @@ package struct MoveRouter: Sendable {
             } else {
                 .stays(.noOrigin)
             }
-        remembered[address] = decision
+        cachedDecisions[address] = decision
         return decision
     }
 
@@ -188,8 +190,8 @@ package struct MoveRouter: Sendable {
     /// Sends a message to the temporary queue of a conversion, provided that it can come back as the user expects.
     private func park(_ address: Address, _ topology: VhostTopology) -> Decision {
         guard let queue = plan.source else { return .stays(.unroutable) }
-        let returning = place(address, in: queue, topology)
-        guard case .goes(let wayBack) = returning else { return returning }
+        let returnDecision = place(address, in: queue, topology)
+        guard case .goes(let wayBack) = returnDecision else { return returnDecision }
         let isReaddressed = wayBack.losesRetryRoute || wayBack.change == .key || wayBack.deadLetters != .none
         if isReaddressed, !plan.order.allowsReaddressing { return .stays(.readdressing) }
         let decision = place(address.keys[0], into: ConversionNames(plan.order.from).temporary.name, topology)
@@ -211,9 +213,10 @@ package struct MoveRouter: Sendable {
                 case .routed: onlyQueue(reachedBy: address.exchange, address.keys, topology)
                 }
             })
-        guard names.count == 1, let name = names.first ?? nil, name != plan.order.from.name.exact, !isTail(name),
-            let queue = topology.behaviour(of: name), queue.queue.type != .stream
-        else { return nil }
+        guard names.count == 1, let name = names.first ?? nil else { return nil }
+        let isSourceQueue = name == plan.order.from.name.exact
+        guard !isSourceQueue, !isTail(name), let queue = topology.behaviour(of: name) else { return nil }
+        guard queue.queue.type != .stream else { return nil }
         return queue
     }
 
@@ -243,18 +246,21 @@ package struct MoveRouter: Sendable {
         let hadDefaultExchange = (address.exchange ?? "") == ""
         let viaDefault: Placement.Change = hadDefaultExchange ? .none : .exchange
         var ways: [Placement] = []
+        // First choice: the original exchange with the original keys.
         if let key, let exchange = address.exchange?.wrappedValue, !exchange.isOfConversion,
             onlyQueue(reachedBy: address.exchange, address.keys, topology) == name,
             topology.exchange(exchange)?.internal != true, exchange.amqpProblem == nil
         {
             ways.append(Placement(exchange: exchange, key: key, blindCopies: ccKeys))
         }
+        // Second choice: the default exchange with the original key, and the queue's name in `BCC`.
         if let key, namesNoQueue(key) {
             ways.append(
                 Placement(
                     exchange: "", key: key, blindCopies: ccKeys.filter(namesNoQueue) + [queueNameKey],
                     change: viaDefault))
         }
+        // Last resort: the default exchange with the queue's name as the key.
         ways.append(
             Placement(
                 exchange: "", key: queueNameKey, blindCopies: address.keys.filter(namesNoQueue).filter { $0 != key },
@@ -270,15 +276,17 @@ package struct MoveRouter: Sendable {
     private func place(_ address: Address, in queue: QueueBehaviour, _ topology: VhostTopology) -> Decision {
         let name = queue.queue.name.exact
         let ways = ways(for: address, to: name, topology)
-        guard var way = ways.filter(isPermitted).min(by: { $0.deadLetters < $1.deadLetters }) else {
+        let permittedWays = ways.filter(isPermitted)
+        // Prefer the way that changes the route of the message's dead letter least.
+        guard var way = permittedWays.min(by: { $0.deadLetters < $1.deadLetters }) else {
             return .stays(.notPermitted)
         }
         guard way.deadLetters != .dropped || mayLoseDeadLetterRoute(address) else { return .stays(.deadLetterRoute) }
         way.lacksPermission = !isPermitted(ways[0])
         if way.change == .exchange, let exchange = address.exchange?.wrappedValue, !exchange.isOfConversion {
-            let before = topology.route(from: exchange, keys: [way.key]).queues
-            let after = topology.route(from: way.exchange, keys: [way.key]).queues
-            way.losesRetryRoute = before.contains(name) && !after.contains(name)
+            let queuesBefore = topology.route(from: exchange, keys: [way.key]).queues
+            let queuesAfter = topology.route(from: way.exchange, keys: [way.key]).queues
+            way.losesRetryRoute = queuesBefore.contains(name) && !queuesAfter.contains(name)
         }
         way.reach([queue], plan)
         return .goes(way)

@@ -26,7 +26,7 @@ extension MoveOrder {
         if case .file(let file) = source {
             return "The messages of \(file.path) are published to the end of the queue. The file stays."
         }
-        let which =
+        let messages =
             if source != .queue {
                 count.counting("message")
             } else if count == Self.all {
@@ -36,10 +36,10 @@ extension MoveOrder {
             }
         let filter = selection.isEmpty ? "" : " with \(selection.text)"
         if target == .origin, !keeps {
-            return "Send \(source == .queue ? which : "up to \(which)")\(filter) back to where they failed."
+            return "Send \(source == .queue ? messages : "up to \(messages)")\(filter) back to where they failed."
         }
         let verb = keeps ? "Copy" : "Move"
-        return "\(verb) \(which)\(filter) to \(target.words)."
+        return "\(verb) \(messages)\(filter) to \(target.words)."
     }
 
     /// Whether a description of the order names the target as well as the queue.
@@ -53,7 +53,7 @@ extension MoveTally {
 
     /// The result of the move, as the end of a sentence.
     package func words(_ order: MoveOrder) -> String {
-        let done =
+        let verb =
             switch order.target {
             case .nowhere: "dropped"
             case .file: order.keeps ? "saved" : "saved and removed"
@@ -62,7 +62,7 @@ extension MoveTally {
                 "published with the new body" + (order.keeps || moved == 0 ? "" : "; the original is removed")
             default: order.keeps ? "copied" : "moved"
             }
-        var parts = ["\(moved.counting("message")) \(done)"]
+        var parts = ["\(moved.counting("message")) \(verb)"]
         if isEstimate {
             parts = [moved > 0 ? "about \(parts[0]) by a shovel" : "done by a shovel; no count is available yet"]
             parts.append("their routing key is now \(order.target.words)")
@@ -98,7 +98,8 @@ extension MoveTally {
 
     /// Whether every selected message was moved.
     package var isComplete: Bool {
-        problem == nil && unsure + beyondLimit == 0 && staying.keys.allSatisfy { $0 == .unselected } && nextLine == nil
+        let onlyUnselectedStay = staying.keys.allSatisfy { $0 == .unselected }
+        return problem == nil && unsure + beyondLimit == 0 && onlyUnselectedStay && nextLine == nil
     }
 }
 

@@ -30,12 +30,12 @@ package enum OtherProtocol: CaseIterable, Sendable {
     package static func warnings(saving queues: [QueueID], at endpoint: any Inspecting) async throws(EndpointError)
         -> [String]
     {
-        var found: Set<OtherProtocol> = []
+        var protocols: Set<OtherProtocol> = []
         for (vhost, ids) in Dictionary(grouping: queues, by: \.vhost.exact) {
-            found.formUnion(
+            protocols.formUnion(
                 try await ofClients(feeding: ids.map(\.name), in: vhost.wrappedValue, areQueues: true, at: endpoint))
         }
-        return allCases.filter(found.contains).map(\.warning)
+        return allCases.filter(protocols.contains).map(\.warning)
     }
 
     /// The traces that RabbitMQ leaves in a converted message: prefixes of header names, or of the property `type`.
@@ -73,26 +73,31 @@ package enum OtherProtocol: CaseIterable, Sendable {
             // The user may not list connections. The messages themselves are still checked.
         }
         func isSubscription(_ name: String) -> Bool { QueueInfo(vhost: vhost, name: name).mqttClient != nil }
-        guard !connections.isEmpty else { return areQueues && sources.contains(where: isSubscription) ? [.mqtt] : [] }
+        guard !connections.isEmpty else {
+            let includesSubscription = areQueues && sources.contains(where: isSubscription)
+            return includesSubscription ? [.mqtt] : []
+        }
         let topology = if let known { known } else { try await VhostTopology.read(vhost, at: endpoint) }
         let upstream = topology.upstream(of: sources, areQueues: areQueues)
-        var found: Set<OtherProtocol> = []
+        var protocols: Set<OtherProtocol> = []
         // The management API does not report which exchange MQTT clients use, so it may be any topic exchange.
         let hasTopic = upstream.exchanges.contains { topology.exchange($0.wrappedValue)?.type == "topic" }
         let hasSubscription = upstream.queues.contains { isSubscription($0.wrappedValue) }
         let mayHaveMQTTPublisher = hasTopic && connections.contains(where: \.isMQTT)
-        if hasSubscription || mayHaveMQTTPublisher { found.insert(.mqtt) }
+        if hasSubscription || mayHaveMQTTPublisher { protocols.insert(.mqtt) }
         if connections.contains(where: { $0.protocol == "stream" }),
             sources.contains(where: { topology.behaviour(of: $0.exact)?.queue.type == .stream })
         {
-            found.insert(.stream)
+            protocols.insert(.stream)
         }
         if try await hasLink(of: connections.filter(\.hasSessions), to: upstream, at: endpoint) {
-            found.insert(.amqp10)
+            protocols.insert(.amqp10)
         }
-        return found
+        return protocols
     }
 
+    /// Whether one of these AMQP 1.0 connections may have a link to an upstream queue or exchange. If their links
+    /// cannot be read, such a link is assumed.
     private static func hasLink(
         of connections: [ConnectionInfo], to upstream: (queues: Set<ExactName>, exchanges: Set<ExactName>),
         at endpoint: any Inspecting

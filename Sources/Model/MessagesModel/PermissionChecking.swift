@@ -35,17 +35,15 @@ extension PermissionChecking {
     /// - Throws: If the broker cannot be asked.
     package func obstacle(to plan: MovePlan, at endpoint: any Inspecting) async throws(EndpointError) -> String? {
         guard plan.isHarmedByReturn else { return nil }
-        if let missing = try await missingPermissions(
-            among: [.defaultExchange], in: plan.order.from.vhost, at: endpoint
-        ).first {
-            return missing.refusal
-        }
+        let missing = try await missingPermissions(among: [.defaultExchange], in: plan.order.from.vhost, at: endpoint)
+        if let permission = missing.first { return permission.refusal }
         // Check for room only if there is one possible origin, with a length limit and no consumers. With several
         // origins, only the messages could tell which queue needs room.
         guard plan.expectedOrigins.count == 1, let origin = plan.expectedOrigins.first,
-            let limit = origin.capacity?.maxLength,
-            try await endpoint.listedQueue(origin.queue.id, withStatistics: true).consumers ?? 0 == 0
+            let limit = origin.capacity?.maxLength
         else { return nil }
+        let consumers = try await endpoint.listedQueue(origin.queue.id, withStatistics: true).consumers ?? 0
+        guard consumers == 0 else { return nil }
         let backlog = try await endpoint.listedQueue(origin.queue.id, withStatistics: false).messages ?? 0
         // How many more messages fit into the origin.
         let room = max(0, limit - max(0, backlog))

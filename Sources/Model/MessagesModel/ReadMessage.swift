@@ -65,15 +65,15 @@ package struct ReadMessage: Hashable, Sendable {
             exchange: fetched.exchange, key: Array(fetched.routingKey.utf8), body: fetched.payload,
             receivedAt: receivedAt)
         size = fetched.payloadBytes
-        let all = FieldTable(json: fetched.properties)
+        let fields = FieldTable(json: fetched.properties)
         func number<Number: BinaryInteger>(_ name: String) -> Number? {
-            all[name]?.integer.flatMap(Number.init(exactly:))
+            fields[name]?.integer.flatMap(Number.init(exactly:))
         }
-        for (name, path) in BasicProperties.texts { properties[keyPath: path] = all[name]?.text }
+        for (name, path) in BasicProperties.texts { properties[keyPath: path] = fields[name]?.text }
         properties.deliveryMode = number("delivery_mode")
         properties.priority = number("priority")
         properties.timestamp = number("timestamp")
-        if case .table(let headers)? = all["headers"] { properties.headers = headers }
+        if case .table(let headers)? = fields["headers"] { properties.headers = headers }
     }
 
     /// A message from a file. Its line number becomes its ``offset``.
@@ -98,7 +98,12 @@ package struct ReadMessage: Hashable, Sendable {
     }
 
     /// About how much memory it takes, bytes.
-    package var weight: Int { body.count + 4 * header.count + 512 }
+    package var weight: Int {
+        // The header is kept twice, as bytes and as decoded properties, which are several times larger.
+        let headerBytes = 4 * header.count
+        let overheadBytes = 512
+        return body.count + headerBytes + overheadBytes
+    }
 
     /// Whether the end of the body was not kept.
     package var isCut: Bool { body.count < size }
@@ -145,7 +150,8 @@ package struct ReadMessage: Hashable, Sendable {
             if name.hasPrefix("header."), let header = properties.headers?[String(name.dropFirst("header.".count))] {
                 return header.words
             }
-            let fields = name.contains(where: { $0 == "." || $0 == "[" }) ? headerFields : propertyFields
+            let isPathInHeader = name.contains { $0 == "." || $0 == "[" }
+            let fields = isPathInHeader ? headerFields : propertyFields
             return fields.first { $0.name == name }?.value.words
         }
     }

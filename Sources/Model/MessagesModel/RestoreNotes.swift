@@ -40,8 +40,8 @@ package struct RestoreNotes: Sendable {
         self.reader = reader
         // Identify the file by the save time and the queue of its first message, which stay the same even if an editor
         // replaces the file.
-        let first = try? MessageFileReader(path: file.path).next()
-        let firstSave = both(first?.savedAt, first?.queue.name).map { "\($0) \($1)" }
+        let firstMessage = try? MessageFileReader(path: file.path).next()
+        let firstSave = both(firstMessage?.savedAt, firstMessage?.queue.name).map { "\($0) \($1)" }
         historyPath = path(firstSave ?? URL(filePath: file.path).absoluteURL.standardized.path) + ".restored"
         history = Self.read(historyPath)
         if let history, history.identity != reader.identity {
@@ -55,14 +55,14 @@ package struct RestoreNotes: Sendable {
         target = "\(part)to \(order.target.words) in vhost \(order.from.vhost) on \(broker)\(filter)"
     }
 
-    /// The line at which the same restore has stopped; nil if none has.
+    /// The line at which an earlier restore with the same file, target and selection stopped; nil if there was none.
     package var nextLine: Int? { (try? String(contentsOfFile: progressPath, encoding: .utf8)).flatMap(Int.init) }
 
-    /// The lines that were restored to this target, with any selection.
+    /// The numbers of the lines that earlier restores have published to this target, whichever selection they used.
     package var restoredLines: IndexSet { IndexSet(lineRanges: Self.read(linesPath) ?? "") }
 
-    /// The lines that a restore skips, unless the user gives a first line: those already restored to this target, if
-    /// the file has been appended to since its first restore.
+    /// The lines that a restore skips, unless the user specifies a first line. If more messages have been saved to the
+    /// file since its first restore, these are the ``restoredLines``. Otherwise no lines are skipped.
     package var skippedLines: IndexSet { firstIdentity == reader.identity ? [] : restoredLines }
 
     /// Notes that this restore is about to publish messages.
@@ -97,20 +97,23 @@ package struct RestoreNotes: Sendable {
             let notes = try? RestoreNotes(file, reader: reader, order, on: broker)
         else { return [] }
         var warnings: [String] = []
-        let skipped = order.isRestore && file.firstLine == nil ? notes.skippedLines.count : 0
-        let resumes = notes.nextLine.map { $0 > 1 && $0 <= (file.firstLine ?? $0) } ?? false
-        if skipped > 0 {
+        let skippedCount = order.isRestore && file.firstLine == nil ? notes.skippedLines.count : 0
+        // The restore resumes an earlier one if it begins at or after the line at which that one stopped.
+        let resumes =
+            notes.nextLine.map { nextLine in nextLine > 1 && nextLine <= (file.firstLine ?? nextLine) } ?? false
+        if skippedCount > 0 {
             warnings.append(
-                "Skips \(skipped.counting("line")) that this queue has already got from the file. --from-line 1 restores all of them."
+                "Skips \(skippedCount.counting("line")) that this queue has already got from the file. --from-line 1 restores all of them."
             )
-        } else if !resumes, TakenFile(path: file.path) == nil, let earlier = notes.history?.summary {
+        } else if !resumes, TakenFile(path: file.path) == nil, let earlierRestore = notes.history?.summary {
             let subject = notes.isEdited ? "Another version of this file" : "This file"
-            warnings.append("\(subject) was already restored \(earlier). Restoring it again may create duplicates.")
+            warnings.append(
+                "\(subject) was already restored \(earlierRestore). Restoring it again may create duplicates.")
         }
-        let restored = TakenFile(path: file.path)?.restored ?? []
-        let repeated = order.listed.compactMap(\.offset).count(where: restored.contains)
-        if repeated > 0 {
-            warnings.append("This duplicates \(repeated.counting("message")) that you have already restored.")
+        let restoredLines = TakenFile(path: file.path)?.restored ?? []
+        let duplicateCount = order.listed.compactMap(\.offset).count(where: restoredLines.contains)
+        if duplicateCount > 0 {
+            warnings.append("This duplicates \(duplicateCount.counting("message")) that you have already restored.")
         }
         if (try? reader.next())?.isSafetyCopy == true {
             warnings.append(
@@ -124,12 +127,18 @@ package struct RestoreNotes: Sendable {
 extension String {
     /// FNV-1a as hexadecimal digits. Swift's own hash differs from process to process.
     package var stableHash: String {
-        String(utf8.reduce(UInt64(0xCBF2_9CE4_8422_2325)) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }, radix: 16)
+        let offsetBasis: UInt64 = 0xCBF2_9CE4_8422_2325
+        let prime: UInt64 = 0x100_0000_01B3
+        let hash = utf8.reduce(offsetBasis) { hash, byte in (hash ^ UInt64(byte)) &* prime }
+        return String(hash, radix: 16)
     }
 
     /// The start of the text, with only characters that are safe in a shell and in any file system.
     package var asFileName: String {
-        let name = String(replacing(/[^A-Za-z0-9._]+/, with: "-").drop { $0 == "." || $0 == "-" }.prefix(80))
+        let maxLength = 80
+        let safeText = replacing(/[^A-Za-z0-9._]+/, with: "-")
+        // A leading "." would hide the file, and a leading "-" would look like an option.
+        let name = String(safeText.drop { $0 == "." || $0 == "-" }.prefix(maxLength))
         return name.isEmpty ? "unnamed" : name
     }
 }
@@ -139,9 +148,9 @@ extension QueueID {
     /// could get the same name.
     package func fileName(at time: Date) -> String {
         let isUnambiguous = vhost == "/" && name.asFileName.exact == name.exact
-        let mark = isUnambiguous ? "" : "-" + "\(vhost)\n\(name)".stableHash.suffix(6)
+        let hashSuffix = isUnambiguous ? "" : "-" + "\(vhost)\n\(name)".stableHash.suffix(6)
         let stamp = time.formatted(.iso8601.dateSeparator(.omitted).timeSeparator(.omitted))
-        return "\(name.asFileName)\(mark)-\(stamp)"
+        return "\(name.asFileName)\(hashSuffix)-\(stamp)"
     }
 }
 

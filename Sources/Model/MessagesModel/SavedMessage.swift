@@ -41,6 +41,7 @@ package struct SavedMessage: Hashable, Sendable {
     /// The payload of its content header frame.
     package var contentHeader: [UInt8] {
         var header = WireWriter()
+        // The 16-bit class ID is followed by the 16-bit weight, which is always 0.
         header.write(UInt32(BasicPublish.id.classID) << 16)
         header.write(UInt64(body.count))
         properties.withUnsafeBytes { header.write($0) }
@@ -77,22 +78,23 @@ package struct SavedMessage: Hashable, Sendable {
 
     /// Encodes the message as a line without its line break.
     func line(_ encoder: JSONEncoder) throws -> Data {
-        let decoded = try properties.withUnsafeBytes { bytes in
+        let decodedProperties = try properties.withUnsafeBytes { bytes in
             var reader = WireReader(bytes)
             return try BasicProperties(decoding: &reader)
         }
         // Store a body with control characters as Base64, because JSON would escape each of them with six bytes.
         let hasControlCharacters = body.contains { $0 < UInt8(ascii: "\t") }
-        let text = hasControlCharacters ? nil : String(validating: body, as: UTF8.self)
+        let bodyText = hasControlCharacters ? nil : String(validating: body, as: UTF8.self)
         let keyText = String(decoding: key, as: UTF8.self)
         return try encoder.encode(
             Line(
                 vhost: queue.vhost, queue: queue.name, exchange: exchange, routingKey: keyText,
                 routingKeyBase64: keyText.utf8.elementsEqual(key) ? nil : Data(key),
-                isSafetyCopy: isSafetyCopy ? true : nil, savedAt: savedAt, properties: Properties(value: decoded),
-                headers: decoded.headers?.pairs.map(Entry.init),
-                propertiesBase64: Self.wire(decoded) == properties ? nil : Data(properties), body: text,
-                bodyBase64: text == nil ? Data(body) : nil))
+                isSafetyCopy: isSafetyCopy ? true : nil, savedAt: savedAt,
+                properties: Properties(value: decodedProperties),
+                headers: decodedProperties.headers?.pairs.map(Entry.init),
+                propertiesBase64: Self.wire(decodedProperties) == properties ? nil : Data(properties), body: bodyText,
+                bodyBase64: bodyText == nil ? Data(body) : nil))
     }
 
     private static func wire(_ properties: BasicProperties) -> [UInt8] {
@@ -156,15 +158,17 @@ private struct Properties: Codable {
 
     init(from decoder: any Decoder) throws {
         let fields = try decoder.container(keyedBy: Name.self)
-        // Iterate over the keys that are present: most properties are absent, and looking up an absent one costs as
-        // much as decoding it.
+        // Loop over the keys in the JSON object instead of looking up every possible property. This is faster, because
+        // a message usually has only a few properties.
         for key in fields.allKeys {
             switch key.stringValue {
             case Name.deliveryMode.stringValue: value.deliveryMode = try fields.decodeIfPresent(UInt8.self, forKey: key)
             case Name.priority.stringValue: value.priority = try fields.decodeIfPresent(UInt8.self, forKey: key)
             case Name.timestamp.stringValue: value.timestamp = try fields.decodeIfPresent(UInt64.self, forKey: key)
             default:
-                guard let path = BasicProperties.texts.first(where: { $0.0 == key.stringValue })?.1 else { continue }
+                guard let path = BasicProperties.texts.first(where: { $0.name == key.stringValue })?.path else {
+                    continue
+                }
                 value[keyPath: path] = try fields.decodeIfPresent(String.self, forKey: key)
             }
         }
@@ -181,7 +185,9 @@ private struct Properties: Codable {
     }
 }
 
-/// A header, or an element of a list if it has no name. A number that a JSON reader might change is written as text.
+/// The JSON form of one header, or of one element of a list. An element has no name.
+///
+/// A number is written as a string if a JSON reader might not preserve it exactly.
 private struct Entry: Codable {
     private enum CodingKeys: CodingKey { case name, type, value, base64, scale }
 
@@ -202,11 +208,13 @@ private struct Entry: Codable {
             try fields.decode(Value.self, forKey: key)
         }
         func number<Number: Decodable & LosslessStringConvertible>() throws -> Number {
-            try (try? read() as String).flatMap(Number.init) ?? read()
+            let numberFromText = (try? read() as String).flatMap(Number.init)
+            return try numberFromText ?? read()
         }
         func bytes() throws -> [UInt8] {
             fields.contains(.base64) ? Array(try read(.base64) as Data) : Array((try read() as String).utf8)
         }
+        // Each level of nesting adds two components to the coding path: the key "value" and an index.
         guard decoder.codingPath.count <= 2 * FieldTable.nestingLimit else {
             throw SavedMessage.Flaw("its headers are nested too deeply")
         }

@@ -76,8 +76,8 @@ package struct TailPlan: Hashable, Sendable {
         while true {
             let page = try await endpoint.exchanges(request)
             if let exchange = page.items.first(where: { $0.id == id }) { return exchange }
-            let searched = request.page * request.pageSize
-            guard !page.items.isEmpty, searched < min(page.filteredCount, Self.maxSearchedExchanges) else {
+            let searchedCount = request.page * request.pageSize
+            guard !page.items.isEmpty, searchedCount < min(page.filteredCount, Self.maxSearchedExchanges) else {
                 throw .notFound("exchange '\(id.name)' in vhost '\(id.vhost)'")
             }
             request.page += 1
@@ -87,7 +87,9 @@ package struct TailPlan: Hashable, Sendable {
     /// Plans from the bindings that lead from the exchange.
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the tail would take messages from a queue or delete the
     ///   exchange, or if the key does not fit the exchange.
-    package init(_ order: TailOrder, _ exchange: ExchangeInfo, bindings all: [BindingInfo]) throws(EndpointError) {
+    package init(_ order: TailOrder, _ exchange: ExchangeInfo, bindings allBindings: [BindingInfo])
+        throws(EndpointError)
+    {
         if let reason = Self.refusal(of: exchange) { throw Self.refused(reason) }
         guard let type = exchange.type else { throw Self.refused("the broker does not report the exchange type") }
         if !order.key.isEmpty, type == "fanout" || type == "headers" {
@@ -95,17 +97,21 @@ package struct TailPlan: Hashable, Sendable {
         }
         // Ignore the bindings of other tails. Two tails that copied each other's bindings would keep them after the
         // real queues are gone.
-        let others = all.filter { $0.destinationType == .exchange || !$0.destination.hasPrefix(TailOrder.queuePrefix) }
+        let originals = allBindings.filter {
+            $0.destinationType == .exchange || !$0.destination.hasPrefix(TailOrder.queuePrefix)
+        }
         if order.takesUnroutable {
-            self.init(bindings: [try Self.widest(order.key, exchange, isBound: !others.isEmpty)])
+            self.init(bindings: [try Self.widest(order.key, exchange, isBound: !originals.isEmpty)])
             return
         }
-        let toQueues = try Self.copies(of: others.filter { $0.destinationType == .queue }, type: type, key: order.key)
-        let onward = try Self.copies(of: others.filter { $0.destinationType == .exchange }, type: type, key: order.key)
+        let toQueues = try Self.copies(
+            of: originals.filter { $0.destinationType == .queue }, type: type, key: order.key)
+        let toExchanges = try Self.copies(
+            of: originals.filter { $0.destinationType == .exchange }, type: type, key: order.key)
         guard toQueues.count <= Self.maxBindings else {
             throw Self.refused("it would need \(toQueues.count) bindings, more than \(Self.maxBindings); specify a key")
         }
-        self.init(bindings: toQueues, leftOut: onward.subtracting(toQueues).count)
+        self.init(bindings: toQueues, leftOut: toExchanges.subtracting(toQueues).count)
     }
 
     /// The bindings that match exactly the messages that match both `key` and one of the originals.
@@ -117,11 +123,11 @@ package struct TailPlan: Hashable, Sendable {
         if key.isEmpty { return Set(keys.map { Binding(key: $0) }) }
         if type == "direct" { return keys.contains(name: key) ? [Binding(key: key)] : [] }
         var copies: Set<Binding> = []
-        for bound in keys {
-            guard let shared = TopicOverlap.patterns(bound, key) else {
-                throw refused("the key and the binding \(bound) overlap in too many ways; use fewer # in the key")
+        for bindingKey in keys {
+            guard let sharedPatterns = TopicOverlap.patterns(bindingKey, key) else {
+                throw refused("the key and the binding \(bindingKey) overlap in too many ways; use fewer # in the key")
             }
-            copies.formUnion(shared.map { Binding(key: $0) })
+            copies.formUnion(sharedPatterns.map { Binding(key: $0) })
         }
         return copies
     }

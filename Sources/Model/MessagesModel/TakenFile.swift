@@ -62,9 +62,10 @@ extension IndexSet {
     /// Parses the format of ``lineRanges``. Invalid lines are ignored.
     init(lineRanges text: String) {
         self.init()
-        for range in text.split(separator: "\n").map({ $0.split(separator: "-").compactMap { UInt32($0) } })
-        where range.count == 2 && range[0] <= range[1] {
-            insert(integersIn: Int(range[0])...Int(range[1]))
+        for line in text.split(separator: "\n") {
+            let bounds = line.split(separator: "-").compactMap { UInt32($0) }
+            guard bounds.count == 2, bounds[0] <= bounds[1] else { continue }
+            insert(integersIn: Int(bounds[0])...Int(bounds[1]))
         }
     }
 

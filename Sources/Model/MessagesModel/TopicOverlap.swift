@@ -4,26 +4,30 @@ struct TopicOverlap {
 
     /// The remaining steps of the search. It is limited because the work doubles with each `#`.
     private var stepsLeft = 2_000
-    private var found: Set<[Substring]> = []
+    private var sharedPatterns: Set<[Substring]> = []
 
     /// Patterns that together match exactly the shared keys; nil if they are too many or too long for a binding.
     static func patterns(_ one: String, _ other: String) -> Set<String>? {
         var overlap = TopicOverlap()
         overlap.walk(words(one), words(other), after: [])
         // Discard the pattern of one empty word. It would be joined to "", which is the key with no words at all.
-        let patterns = Set(overlap.found.subtracting([[""]]).map { $0.joined(separator: ".") })
-        return overlap.stepsLeft >= 0 && patterns.allSatisfy { $0.utf8.count <= 255 } ? patterns : nil
+        let patterns = Set(overlap.sharedPatterns.subtracting([[""]]).map { $0.joined(separator: ".") })
+        let isComplete = overlap.stepsLeft >= 0
+        let maxKeyBytes = 255
+        guard isComplete, patterns.allSatisfy({ $0.utf8.count <= maxKeyBytes }) else { return nil }
+        return patterns
     }
 
     private static func words(_ pattern: String) -> Words {
         pattern.isEmpty ? [] : pattern.split(separator: ".", omittingEmptySubsequences: false)[...]
     }
 
+    /// Matches the remaining words of both patterns against each other. `shared` is the common pattern built so far.
     private mutating func walk(_ one: Words, _ other: Words, after shared: [Substring]) {
         stepsLeft -= 1
         guard stepsLeft >= 0 else { return }
         switch (one.first, other.first) {
-        case (nil, nil): found.insert(shared)
+        case (nil, nil): sharedPatterns.insert(shared)
         case ("#", "#"):
             // Both match any words, until one of the two ends.
             let shared = shared.last == "#" ? shared : shared + ["#"]

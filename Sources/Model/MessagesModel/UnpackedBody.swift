@@ -17,12 +17,14 @@ package struct UnpackedBody: Hashable, Sendable {
     /// `content_encoding`.
     package init?(_ message: ReadMessage) {
         let isGzip = message.body.starts(with: [0x1F, 0x8B])
-        let named = message.properties.contentEncoding?.lowercased() ?? ""
-        guard isGzip || named.hasPrefix("deflate") || named == "zlib" else { return nil }
+        let contentEncoding = message.properties.contentEncoding?.lowercased() ?? ""
+        guard isGzip || contentEncoding.hasPrefix("deflate") || contentEncoding == "zlib" else { return nil }
         // Try "deflate" with and without zlib's wrapper. RFC 9110 §8.4.1.2 requires the wrapper, but .NET and others
-        // omit it.
-        let windows = isGzip ? [MAX_WBITS + 16] : [MAX_WBITS, -MAX_WBITS]
-        guard let result = windows.lazy.compactMap({ Self.unpack(message, windowBits: $0) }).first else { return nil }
+        // omit it. In zlib's `windowBits`, adding 16 selects gzip, and a negative value selects no wrapper.
+        let windowBitsToTry = isGzip ? [MAX_WBITS + 16] : [MAX_WBITS, -MAX_WBITS]
+        guard let result = windowBitsToTry.lazy.compactMap({ Self.unpack(message, windowBits: $0) }).first else {
+            return nil
+        }
         encoding = isGzip ? "gzip" : "deflate"
         bytes = result.bytes
         isCut = result.isCut

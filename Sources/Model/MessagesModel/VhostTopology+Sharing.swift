@@ -23,20 +23,20 @@ extension VhostTopology {
     /// The bindings that lead to a queue, directly or through other exchanges, grouped by their source exchange.
     func paths(to queue: String) -> [ExactName: [BindingInfo]] {
         var paths: [ExactName: [BindingInfo]] = [:]
-        var waiting = bindings(to: queue, isQueue: true)
-        while let binding = waiting.popLast() {
+        var pendingBindings = bindings(to: queue, isQueue: true)
+        while let binding = pendingBindings.popLast() {
             guard !binding.source.isOfConversion else { continue }
-            if paths[binding.source.exact] == nil { waiting += bindings(to: binding.source, isQueue: false) }
+            if paths[binding.source.exact] == nil { pendingBindings += bindings(to: binding.source, isQueue: false) }
             paths[binding.source.exact, default: []].append(binding)
         }
         return paths
     }
 
     private func leadsElsewhere(_ binding: BindingInfo, than queue: String) -> Bool {
-        let reached =
+        let reachedQueues =
             binding.destinationType == .queue
             ? [binding.destination] : route(from: binding.destination, keys: nil).queues.map(\.wrappedValue)
-        return reached.contains { $0.exact != queue.exact && !$0.hasPrefix(TailOrder.queuePrefix) }
+        return reachedQueues.contains { $0.exact != queue.exact && !$0.hasPrefix(TailOrder.queuePrefix) }
     }
 }
 

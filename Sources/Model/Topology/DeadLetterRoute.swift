@@ -21,7 +21,8 @@ extension RoutingTable {
     ///   be known for a message that arrived through a binding with wildcards.
     package func deadLetterRoutes(of queue: QueueID, exchange: String, key: String?, limit: Int) -> [DeadLetterRoute] {
         let exchange = ObjectID(vhost: queue.vhost, name: exchange)
-        return (key.map { [$0] } ?? keys(into: queue)).map { key in
+        let deadLetterKeys: [String?] = if let key { [key] } else { keys(into: queue) }
+        return deadLetterKeys.map { key in
             DeadLetterRoute(key: key, route: route(from: exchange, keys: key.map { [Array($0.utf8)] }, limit: limit))
         }
     }

@@ -82,7 +82,8 @@ package struct Forwarder: Hashable, Sendable {
 
     /// Whether a shovel declares the queue at one of its ends if that is missing.
     package func declares(_ end: End) -> Bool {
-        end.isQueue && definition?[end == source ? "src-predeclared" : "dest-predeclared"] != true
+        let predeclaredKey = end == source ? "src-predeclared" : "dest-predeclared"
+        return end.isQueue && definition?[predeclaredKey] != true
     }
 
     /// Whether its backlog is deleted when it stops gracefully; nil if that is not known.
@@ -135,6 +136,7 @@ extension Forwarder.End {
             end.exchange = address[1]
             end.key = address.dropFirst(2).first
         }
+        // The default exchange delivers to the queue that the key names.
         if end.exchange == "", end.queue == nil { end.queue = end.key }
         guard let name = end.queue ?? end.exchange, let uri = end.uri else { return nil }
         // Unlike a link, a shovel does not default to its own vhost (findings/shovel-uri-ignores-its-vhost.sh).
@@ -146,8 +148,8 @@ extension Forwarder.End {
 extension FederationLink {
     /// A link has no name, so its ends identify it. They stay the same when the link moves to another node.
     package var identity: ObjectID {
-        let other = upstreamResource.flatMap { $0 == resource ? nil : " (\($0))" } ?? ""
-        return ObjectID(vhost: vhost, name: "\(type) \(resource) from \(upstream)\(other)")
+        let upstreamSuffix = upstreamResource.flatMap { $0 == resource ? nil : " (\($0))" } ?? ""
+        return ObjectID(vhost: vhost, name: "\(type) \(resource) from \(upstream)\(upstreamSuffix)")
     }
 }
 

@@ -22,9 +22,9 @@ package struct Forwarders: Sendable {
     /// Combines the shovels and links that the nodes report with their parameters. If `shovels` is nil, the shovels are
     /// derived from the parameters alone.
     package init(shovels: [ShovelInfo]? = nil, links: [FederationLink]? = nil, parameters: [ParameterInfo] = []) {
-        let defined = parameters.filter { $0.component == Self.shovelComponent }
+        let shovelParameters = parameters.filter { $0.component == Self.shovelComponent }
         self.parameters = parameters
-        self.shovels = (shovels ?? ShovelInfo.list(reports: [], parameters: defined)).map { Forwarder($0) }
+        self.shovels = (shovels ?? ShovelInfo.list(reports: [], parameters: shovelParameters)).map { Forwarder($0) }
         self.links = links?.map { Forwarder($0, upstream: upstream(ObjectID(vhost: $0.vhost, name: $0.upstream))) }
     }
 
@@ -41,25 +41,27 @@ package struct Forwarders: Sendable {
             try await configuring?.runtimeParameters(vhost: nil) ?? []
         }
         var lacksTag = false
-        func optional<Value>(_ list: Result<Value, EndpointError>, isOfPlugin: Bool) throws(EndpointError) -> Value? {
+        func unlessRefused<Value>(_ list: Result<Value, EndpointError>, isOfPlugin: Bool) throws(EndpointError)
+            -> Value?
+        {
             guard case .failure(let error) = list, error.isRefusal else { return try list.get() }
             if case .forbidden = error, isOfPlugin { lacksTag = true }
             return nil
         }
-        let shovels = try optional(await shovelList, isOfPlugin: true)
-        let links = try optional(await linkList, isOfPlugin: true)
-        let parameters = try optional(await parameterList, isOfPlugin: false)
-        var found = Forwarders(shovels: shovels, links: links, parameters: parameters ?? [])
+        let shovels = try unlessRefused(await shovelList, isOfPlugin: true)
+        let links = try unlessRefused(await linkList, isOfPlugin: true)
+        let parameters = try unlessRefused(await parameterList, isOfPlugin: false)
+        var forwarders = Forwarders(shovels: shovels, links: links, parameters: parameters ?? [])
         if shovels != nil || links != nil {
-            found.isFiltered = try await endpoint.capabilities().user?.has(.administrator) == false
+            forwarders.isFiltered = try await endpoint.capabilities().user?.has(.administrator) == false
         }
-        guard parameters == nil else { return found }
+        guard parameters == nil else { return forwarders }
         if lacksTag {
-            found.gap = "they require the monitoring tag"
-        } else if found.shovels.contains(where: { $0.isConnected == true && $0.destination == nil }) {
-            found.gap = "the ends of a local shovel require the policymaker tag"
+            forwarders.gap = "they require the monitoring tag"
+        } else if forwarders.shovels.contains(where: { $0.isConnected == true && $0.destination == nil }) {
+            forwarders.gap = "the ends of a local shovel require the policymaker tag"
         }
-        return found
+        return forwarders
     }
 
     /// Runs `read` and returns its error in a `Result`, because `async let` would erase the error's type.
@@ -86,11 +88,11 @@ package struct Forwarders: Sendable {
         parameters.removeAll {
             $0.matches(component: parameter.component, vhost: parameter.vhost, name: parameter.name)
         }
-        let stored = parameter.value == .null ? [] : [parameter]
-        parameters += stored
+        let newParameters = parameter.value == .null ? [] : [parameter]
+        parameters += newParameters
         guard parameter.component == Self.shovelComponent else { return }
         shovels.removeAll { $0.id.vhost.exact == parameter.vhost.exact && $0.id.name.exact == parameter.name.exact }
-        shovels += Forwarders(parameters: stored).shovels
+        shovels += Forwarders(parameters: newParameters).shovels
     }
 
     /// A copy that derives its links from policies, so that it reflects a policy that has not been set yet.

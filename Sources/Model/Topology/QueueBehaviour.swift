@@ -108,12 +108,12 @@ package struct QueueBehaviour: Sendable {
     /// How often a message may be returned, and which returns count; nil if there is no limit.
     package var deliveryLimit: (limit: Int, counting: Hazard.Counting)? {
         guard isQuorum || broker.product == .lavinMQ else { return nil }
-        let declared = rules["delivery-limit"]?.integerValue
-        if let declared, declared < 0, broker.mayRun(before: 4, 0) { return (0, .negativeLimit) }
+        let declaredLimit = rules["delivery-limit"]?.integerValue
+        if let declaredLimit, declaredLimit < 0, broker.mayRun(before: 4, 0) { return (0, .negativeLimit) }
         // With statistics, RabbitMQ 4 reports the effective limit, so assume its default only if no limit is reported.
         let hasDefault = queue.deliveryLimit == nil && broker.mayRun(atLeast: 4, 0)
-        let configured = declared ?? (hasDefault ? Self.defaultDeliveryLimit : nil)
-        let limits = [configured, queue.deliveryLimit].compactMap { $0 }.filter { $0 >= 0 }
+        let configuredLimit = declaredLimit ?? (hasDefault ? Self.defaultDeliveryLimit : nil)
+        let limits = [configuredLimit, queue.deliveryLimit].compactMap { $0 }.filter { $0 >= 0 }
         guard let limit = limits.min(), limit < Self.unreachableDeliveryLimit else { return nil }
         guard broker.product == .rabbitMQ, broker.mayRun(atLeast: 4, 3) else { return (limit, .everyReturn) }
         // Until all members run 4.3, even a 4.3 leader counts `basic.nack` as a failed delivery.
@@ -137,7 +137,7 @@ package struct QueueBehaviour: Sendable {
     /// - Parameter since: When the message was delivered, in seconds since 1970, if it is then held for a while. Nil if
     ///   it is put back only after a failure.
     package func hazards(returning message: Message = Message(), heldSince since: Int?) -> [Hazard] {
-        var found = unknowns
+        var hazards = unknowns
         if let (limit, counting) = deliveryLimit {
             // With the default limit of RabbitMQ 4.3, it is very unlikely that one more lost connection drops a
             // message.
@@ -145,26 +145,27 @@ package struct QueueBehaviour: Sendable {
             // Where every return counts, use the higher of the two counts, because an upgrade can hide the delivery
             // count (findings/upgrade-hides-delivery-count.sh).
             let count = message.deliveryCount.map { counting == .lostConnections ? $0 : max($0, message.acquiredCount) }
-            if count.map({ $0 >= limit }) ?? isLikely { found.append(.deliveryLimit(limit, counting)) }
+            let reachesLimit = count.map { $0 >= limit } ?? isLikely
+            if reachesLimit { hazards.append(.deliveryLimit(limit, counting)) }
             if counting == .lostConnections, count.map({ $0 > limit }) ?? expectsDeadLetters(over: limit) {
-                found.append(.overDeliveryLimit(limit))
+                hazards.append(.overDeliveryLimit(limit))
             }
         }
-        guard let since else { return found }
+        guard let since else { return hazards }
         if let ttl = ttl(of: message) {
             let notBefore = message.arrivedAfter.map { min($0, since) + ttl / 1_000 }
-            let end = since + Int(Self.maxHoldTime.components.seconds) + Hazard.clockMargin
-            if (notBefore ?? 0) <= end { found.append(.expiry(milliseconds: ttl, notBefore: notBefore)) }
+            let latestReturn = since + Int(Self.maxHoldTime.components.seconds) + Hazard.clockMargin
+            if (notBefore ?? 0) <= latestReturn { hazards.append(.expiry(milliseconds: ttl, notBefore: notBefore)) }
         }
         // Overflow is a new risk only if the queue has consumers, or if returned messages lose their place. Otherwise
         // the queue would have dropped the same messages anyway. A quorum queue without a delivery limit requeues at
         // its end.
         var requeuesAtTail: Bool { isQuorum && deliveryLimit == nil }
         if rules.dropsHead, queue.consumers != 0 || requeuesAtTail {
-            found.append(.overflow(maxLength: rules.maxBytes == nil ? rules.maxLength : nil))
+            hazards.append(.overflow(maxLength: rules.maxBytes == nil ? rules.maxLength : nil))
         }
-        if let deletion, queue.consumers != 0 { found.append(deletion) }
-        return found
+        if let deletion, queue.consumers != 0 { hazards.append(deletion) }
+        return hazards
     }
 
     /// Whether dead letters are likely to arrive with more failed deliveries than `limit`. They are if their source
@@ -214,8 +215,8 @@ package struct QueueBehaviour: Sendable {
     package var hasHazardsWhenAdded: Bool { rules.messageTTL != nil || deletion != nil || !unknowns.isEmpty }
 
     private func losses(entering message: Message, hops: Int) -> [Hazard] {
-        let all = unknowns + [ttl(of: message).map { .expiry(milliseconds: $0) }, deletion].compactMap { $0 }
-        return withoutDeadLettered(all, message, hops: hops)
+        let hazards = unknowns + [ttl(of: message).map { .expiry(milliseconds: $0) }, deletion].compactMap { $0 }
+        return withoutDeadLettered(hazards, message, hops: hops)
     }
 
     // MARK: Dead letters
@@ -247,8 +248,8 @@ package struct QueueBehaviour: Sendable {
             route.certainQueues.contains($0) && !letter.deadLetteredBy.contains($0)
         }
         return targets.prefix(Self.maxCheckedTargets).contains { name in
-            guard let next = topology?.behaviour(of: name) else { return false }
-            return next.capacity == nil && next.losses(entering: letter, hops: hops + 1).isEmpty
+            guard let target = topology?.behaviour(of: name) else { return false }
+            return target.capacity == nil && target.losses(entering: letter, hops: hops + 1).isEmpty
         }
     }
 
@@ -269,13 +270,15 @@ package struct QueueBehaviour: Sendable {
     /// The settings and releases whose effect Warren does not know. Arguments without `x-` are ignored, as brokers and
     /// their plugins ignore them.
     private var unknowns: [Hazard] {
-        let arguments = queue.arguments.keys.filter {
+        let unknownArguments = queue.arguments.keys.filter {
             $0.hasPrefix("x-") && !Self.knownSettings.contains(String($0.dropFirst(2)))
         }
-        let keys = (queue.effectivePolicyDefinition ?? [:]).keys.filter { !Self.knownSettings.contains($0) }
+        let unknownPolicyKeys = (queue.effectivePolicyDefinition ?? [:]).keys.filter {
+            !Self.knownSettings.contains($0)
+        }
         let isKnownType = [.classic, .quorum, .stream].contains(queue.type ?? .classic)
-        let type = isKnownType ? [] : ["x-queue-type=\(queue.type ?? .classic)"]
-        return (arguments + keys + type).sorted().map(Hazard.unknownSetting)
+        let unknownType = isKnownType ? [] : ["x-queue-type=\(queue.type ?? .classic)"]
+        return (unknownArguments + unknownPolicyKeys + unknownType).sorted().map(Hazard.unknownSetting)
             + (broker.unknown.map { [.unknownRelease($0)] } ?? [])
     }
 }

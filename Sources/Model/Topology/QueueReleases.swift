@@ -50,8 +50,8 @@ struct QueueReleases: Sendable {
 
     /// A member that runs an earlier release, or an unknown one.
     func member(before major: Int, _ minor: Int) -> (node: String, version: String?)? {
-        let older = members.filter { Self.release($0.version ?? "") < (major, minor) }
-        return older.first { $0.version != nil } ?? older.first
+        let olderMembers = members.filter { Self.release($0.version ?? "") < (major, minor) }
+        return olderMembers.first { $0.version != nil } ?? olderMembers.first
     }
 
     /// The name of a release whose behaviour has not been measured or read; nil if all are known.

@@ -41,53 +41,53 @@ package struct Route: Hashable, Sendable {
         follow: (Step) -> Void = { _ in },
         exchange: (String) throws(Failure) -> RoutingExchange?, hasQueue: (String) throws(Failure) -> Bool
     ) throws(Failure) {
-        var waiting = [(name: start, isCertain: true)]
-        var seenExchanges = [start.exact: true]
+        var pendingExchanges = [(name: start, isCertain: true)]
+        var certaintyByExchange = [start.exact: true]
         var seenQueues: Set<ExactName> = []
         func visit(exchange name: String, isCertain: Bool) {
             // An exchange is visited a second time if a definite path to it is found after a possible one.
-            if let wasCertain = seenExchanges[name.exact], wasCertain || !isCertain { return }
-            seenExchanges[name.exact] = isCertain
-            waiting.append((name, isCertain))
+            if let wasCertain = certaintyByExchange[name.exact], wasCertain || !isCertain { return }
+            certaintyByExchange[name.exact] = isCertain
+            pendingExchanges.append((name, isCertain))
         }
         func add(queue name: String, isCertain: Bool) {
             if seenQueues.insert(name.exact).inserted { queues.append(name.exact) }
             if isCertain { certainQueues.insert(name.exact) }
         }
-        while let (name, isCertain) = waiting.popLast() {
+        while let (name, isCertain) = pendingExchanges.popLast() {
             // The default exchange routes each key to the queue of that name.
             if name.isEmpty {
                 if keys == nil { isComplete = false }
-                for case let queue? in (keys ?? []).map({ String(validating: $0, as: UTF8.self) })
-                where try hasQueue(queue) {
+                let queueNames = (keys ?? []).compactMap { String(validating: $0, as: UTF8.self) }
+                for queue in queueNames where try hasQueue(queue) {
                     add(queue: queue, isCertain: isCertain)
                 }
                 continue
             }
-            guard let found = try exchange(name) else { continue }
-            if !found.isBuiltIn { passesPlugin = true }
-            if !found.routesByBindings { isComplete = false }
+            guard let currentExchange = try exchange(name) else { continue }
+            if !currentExchange.isBuiltIn { passesPlugin = true }
+            if !currentExchange.routesByBindings { isComplete = false }
             var isCertainlyRouted = false
             var mayBeRouted = false
-            for (binding, matches) in found.bindings(matching: keys, headers: headers) {
-                guard queues.count < limit, seenExchanges.count / 2 < limit else {
+            for (binding, certainlyMatches) in currentExchange.bindings(matching: keys, headers: headers) {
+                guard queues.count < limit, certaintyByExchange.count / 2 < limit else {
                     isComplete = false
                     return
                 }
-                isCertainlyRouted = isCertainlyRouted || matches
+                isCertainlyRouted = isCertainlyRouted || certainlyMatches
                 mayBeRouted = true
                 follow(.binding(binding))
                 if binding.destinationType == .queue {
-                    add(queue: binding.destination, isCertain: isCertain && matches)
+                    add(queue: binding.destination, isCertain: isCertain && certainlyMatches)
                 } else if try exchange(binding.destination) == nil {
                     // The destination is unknown, so the route may continue. A definitions file may bind to an exchange
                     // that only a client declares.
                     isComplete = false
                 } else {
-                    visit(exchange: binding.destination, isCertain: isCertain && matches)
+                    visit(exchange: binding.destination, isCertain: isCertain && certainlyMatches)
                 }
             }
-            if !isCertainlyRouted, let alternate = found.alternate {
+            if !isCertainlyRouted, let alternate = currentExchange.alternate {
                 follow(.alternate(of: name.exact))
                 visit(exchange: alternate, isCertain: isCertain && !mayBeRouted)
             }

@@ -37,12 +37,12 @@ package final class RoutingExchange: Sendable {
     func bindings(matching keys: [RoutingKey]?, headers: [String: JSONValue]? = nil) -> some Sequence<
         (BindingInfo, isCertain: Bool)
     > {
-        let index = index.withLock { index in
-            let known = index ?? BindingIndex(bindings, type: type)
-            index = known
-            return known
+        let index = index.withLock { cachedIndex in
+            let index = cachedIndex ?? BindingIndex(bindings, type: type)
+            cachedIndex = index
+            return index
         }
-        let groups: [(places: [Int], isCertain: Bool)] =
+        let groups: [(indices: [Int], isCertain: Bool)] =
             if let keys, type == "direct" || type == "topic" {
                 keys.flatMap(index.matches).map { ($0, true) }
             } else if let headers, type == "headers" {
@@ -50,9 +50,10 @@ package final class RoutingExchange: Sendable {
             } else if headers != nil, type == "fanout" {
                 [(Array(bindings.indices), true)]
             } else {
+                // Any destination may be reached. That is certain only for a `#` binding or a fanout exchange.
                 [(index.catchAll, true), (index.onePerDestination, type == "fanout")]
             }
-        return groups.lazy.flatMap { [bindings] group in group.places.lazy.map { (bindings[$0], group.isCertain) } }
+        return groups.lazy.flatMap { [bindings] group in group.indices.lazy.map { (bindings[$0], group.isCertain) } }
     }
 
     /// The rules of a headers exchange (https://www.rabbitmq.com/docs/exchanges#headers). An argument without a value
@@ -109,8 +110,8 @@ private struct BindingIndex {
     init(_ bindings: [BindingInfo], type: String) {
         isTopic = type == "topic"
         var destinations: Set<BindingScope> = []
-        for (place, binding) in bindings.enumerated() {
-            if destinations.insert(binding.destinationScope).inserted { onePerDestination.append(place) }
+        for (bindingIndex, binding) in bindings.enumerated() {
+            if destinations.insert(binding.destinationScope).inserted { onePerDestination.append(bindingIndex) }
             guard isTopic || type == "direct" else { continue }
             var branch = 0
             for word in path(Array(binding.routingKey.utf8)) {
@@ -121,7 +122,7 @@ private struct BindingIndex {
                 }
                 branch = next
             }
-            branches[branch].bindings.append(place)
+            branches[branch].bindings.append(bindingIndex)
         }
     }
 
@@ -130,29 +131,32 @@ private struct BindingIndex {
 
     /// The bindings that match a key, in groups. It follows all branches at once, so no key takes exponential time.
     func matches(_ key: RoutingKey) -> [[Int]] {
-        var places = withEmptyMatches([0])
+        var activeBranches = withEmptyMatches([0])
         for word in path(key) {
-            places = withEmptyMatches(
-                places.flatMap { place in
-                    let branch = branches[place]
+            activeBranches = withEmptyMatches(
+                activeBranches.flatMap { branchIndex in
+                    let branch = branches[branchIndex]
                     return [
-                        branch.next[word], isTopic ? branch.next[Self.oneWord] : nil, branch.takesAny ? place : nil,
+                        branch.next[word], isTopic ? branch.next[Self.oneWord] : nil,
+                        branch.takesAny ? branchIndex : nil,
                     ]
                     .compactMap { $0 }
                 })
         }
-        return places.sorted().map { branches[$0].bindings }
+        return activeBranches.sorted().map { branches[$0].bindings }
     }
 
     private func path(_ key: RoutingKey) -> [Word] { isTopic ? Self.words(of: key) : [key[...]] }
 
     /// Adds the branches that follow a `#`, because `#` also matches zero words.
-    private func withEmptyMatches(_ places: [Int]) -> Set<Int> {
-        var all = Set(places)
-        guard isTopic else { return all }
-        for var place in places {
-            while let next = branches[place].next[Self.anyWords], all.insert(next).inserted { place = next }
+    private func withEmptyMatches(_ branchIndices: [Int]) -> Set<Int> {
+        var reachableBranches = Set(branchIndices)
+        guard isTopic else { return reachableBranches }
+        for var branchIndex in branchIndices {
+            while let next = branches[branchIndex].next[Self.anyWords], reachableBranches.insert(next).inserted {
+                branchIndex = next
+            }
         }
-        return all
+        return reachableBranches
     }
 }

@@ -18,7 +18,7 @@ package struct RoutingTable: Sendable {
             exchanges.map {
                 ($0.id, RoutingExchange($0, alternate: policies.alternate(of: $0), bindings: outgoing[$0.id] ?? []))
             }
-        ) { $1 }
+        ) { _, last in last }
         bindingsToQueue = Dictionary(grouping: bindings.filter { $0.destinationType == .queue }, by: \.destinationID)
     }
 

@@ -64,12 +64,12 @@ package final class VhostTopology: Sendable {
     package func trace(from exchange: String, key: String, headers: [String: JSONValue]) -> (
         route: Route, steps: Set<Route.Step>
     ) {
-        let copies = ["CC", "BCC"].flatMap { name -> [String] in
+        let extraKeys = ["CC", "BCC"].flatMap { name -> [String] in
             if case .array(let keys)? = headers[name] { keys.compactMap(\.stringValue) } else { [] }
         }
         var steps: Set<Route.Step> = []
         let route = Route(
-            from: exchange, keys: ([key] + copies).map { Array($0.utf8) }, headers: headers,
+            from: exchange, keys: ([key] + extraKeys).map { Array($0.utf8) }, headers: headers,
             follow: { steps.insert($0) }, exchange: routingExchange, hasQueue: { queues[$0.exact] != nil })
         return (route, steps)
     }
@@ -130,23 +130,23 @@ package final class VhostTopology: Sendable {
     /// Compares where a message in the queue `start` is dead-lettered with its old keys and with its new keys. Further
     /// dead-lettering is followed for as long as the queues keep the keys. If the old keys are not known, only a drop
     /// can be detected.
-    package func deadLetterChange(in start: ExactName, from old: [RoutingKey]?, to new: [RoutingKey])
+    package func deadLetterChange(in start: ExactName, from oldKeys: [RoutingKey]?, to newKeys: [RoutingKey])
         -> DeadLetterChange
     {
-        var waiting = [start]
-        var seen = Set([start])
-        while let name = waiting.popLast() {
-            guard let queue = behaviour(of: name), let before = queue.deadLetterRoute(keys: old),
-                let after = queue.deadLetterRoute(keys: new), before.keys != after.keys
+        var pendingQueues = [start]
+        var seenQueues = Set([start])
+        while let name = pendingQueues.popLast() {
+            guard let queue = behaviour(of: name), let before = queue.deadLetterRoute(keys: oldKeys),
+                let after = queue.deadLetterRoute(keys: newKeys), before.keys != after.keys
             else { continue }
             if before.route.queues.isEmpty, before.route.isComplete { continue }
             if after.route.queues.isEmpty, after.route.isComplete { return .dropped }
-            guard old != nil else { continue }
+            guard oldKeys != nil else { continue }
             if after.route.queues.count > before.route.queues.count { return .duplicated }
             guard before.route.isComplete, Set(before.route.queues) == Set(after.route.queues),
                 before.route.certainQueues == after.route.certainQueues
             else { return .redirected }
-            waiting += before.route.queues.filter { seen.insert($0).inserted }
+            pendingQueues += before.route.queues.filter { seenQueues.insert($0).inserted }
         }
         return .none
     }
@@ -155,15 +155,16 @@ package final class VhostTopology: Sendable {
     /// different queues than the message's own key would.
     package func nameMayRedirectDeadLetters(of start: QueueBehaviour) -> Bool {
         let key = Array(start.queue.name.utf8)
-        var waiting = [start]
-        var seen = Set([start.queue.name.exact])
-        while let queue = waiting.popLast() {
+        var pendingQueues = [start]
+        var seenQueues = Set([start.queue.name.exact])
+        while let queue = pendingQueues.popLast() {
+            // Skip a queue that gives its dead letters a fixed routing key.
             guard let (anyRoute, keys) = queue.deadLetterRoute(keys: nil), keys == nil else { continue }
             let reachedByName = queue.deadLetterRoute(keys: [key])?.route.queues ?? []
             guard anyRoute.isComplete else { return true }
             let keyChoosesQueue = !anyRoute.isExact && anyRoute.queues.count > 1
             if keyChoosesQueue, !reachedByName.isEmpty { return true }
-            waiting += anyRoute.queues.filter { seen.insert($0).inserted }.compactMap(behaviour(of:))
+            pendingQueues += anyRoute.queues.filter { seenQueues.insert($0).inserted }.compactMap(behaviour(of:))
         }
         return false
     }
@@ -177,22 +178,27 @@ package final class VhostTopology: Sendable {
         }
         var sources: [Object: [Object]] = [:]
         for exchange in routing.exchanges.values where exchange.info.vhost.exact == vhost.exact {
-            let next =
+            let destinations =
                 exchange.bindings.map { Object(name: $0.destination, isQueue: $0.destinationType == .queue) }
                 + (exchange.alternate.map { [Object(name: $0)] } ?? [])
-            for object in next { sources[object, default: []].append(Object(name: exchange.info.name)) }
+            for object in destinations { sources[object, default: []].append(Object(name: exchange.info.name)) }
         }
         for queue in queues.values {
             let rules = QueueRules(queue)
             guard let exchange = rules.deadLetterExchange else { continue }
-            let next =
+            let destination =
                 exchange.isEmpty ? Object(name: rules.deadLetterKey ?? "", isQueue: true) : Object(name: exchange)
-            sources[next, default: []].append(Object(name: queue.name, isQueue: true))
+            sources[destination, default: []].append(Object(name: queue.name, isQueue: true))
         }
-        var waiting = names.map { Object(name: $0, isQueue: areQueues) }
-        var seen = Set(waiting)
-        while let object = waiting.popLast() { waiting += (sources[object] ?? []).filter { seen.insert($0).inserted } }
-        return (Set(seen.filter(\.isQueue).map(\.name.exact)), Set(seen.filter { !$0.isQueue }.map(\.name.exact)))
+        var pendingObjects = names.map { Object(name: $0, isQueue: areQueues) }
+        var seenObjects = Set(pendingObjects)
+        while let object = pendingObjects.popLast() {
+            pendingObjects += (sources[object] ?? []).filter { seenObjects.insert($0).inserted }
+        }
+        return (
+            Set(seenObjects.filter(\.isQueue).map(\.name.exact)),
+            Set(seenObjects.filter { !$0.isQueue }.map(\.name.exact))
+        )
     }
 }
 
@@ -207,8 +213,8 @@ extension QueueBehaviour {
     ) async throws(EndpointError) -> QueueBehaviour {
         let broker = try await endpoint.capabilities()
         var queue: QueueInfo
-        if let known = topology?.behaviour(of: id.name.exact) {
-            queue = known.queue
+        if let listedBehaviour = topology?.behaviour(of: id.name.exact) {
+            queue = listedBehaviour.queue
         } else {
             queue = try await endpoint.listedQueue(id, withStatistics: false)
             if queue.effectivePolicyDefinition == nil {
@@ -221,10 +227,9 @@ extension QueueBehaviour {
         }
         let nodes = try await members(of: queue, at: endpoint)
         let behaviour = QueueBehaviour(queue, on: broker, nodes: nodes, in: topology)
-        guard topology == nil, behaviour.hasDeadLetterExchange || behaviour.deliveryLimit?.counting == .lostConnections
-        else {
-            return behaviour
-        }
+        guard topology == nil else { return behaviour }
+        let needsTopology = behaviour.hasDeadLetterExchange || behaviour.deliveryLimit?.counting == .lostConnections
+        guard needsTopology else { return behaviour }
         return QueueBehaviour(queue, on: broker, nodes: nodes, in: try await .read(id.vhost, at: endpoint))
     }
 
@@ -243,10 +248,10 @@ extension QueueBehaviour {
         } catch .forbidden {
             // Listing nodes requires the tag "monitoring". Fall back on the release of the one node that answers.
         }
-        let answering = try await endpoint.overview().node
+        let answeringNode = try await endpoint.overview().node
         return members.map { name in
             var node = NodeInfo(name: name)
-            if name == answering { node.version = broker.version }
+            if name == answeringNode { node.version = broker.version }
             return node
         }
     }

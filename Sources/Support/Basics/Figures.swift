@@ -38,6 +38,7 @@ package enum Figures {
     package static func bytes(_ value: Int?) -> String {
         guard let value else { return notProvided }
         guard value >= 1024 else { return "\(max(0, value))B" }
+        // The bounds 1023.5 and 9.95 are the points at which the rounded number would become 1024 and 10.0.
         var scaled = Double(value)
         var suffix = ""
         for unit in ["k", "M", "G", "T", "P", "E"] where scaled >= 1023.5 {
@@ -57,6 +58,7 @@ package enum Figures {
     package static func age(_ span: Duration?) -> String {
         guard let span else { return notProvided }
         let seconds = max(0, span / .seconds(1))
+        // Each bound is the point at which the rounded number would become 10.0s, 100s, 100m or 48h.
         switch seconds {
         case ..<9.95: return decimal(seconds) + "s"
         case ..<99.5: return "\(Int(seconds.rounded()))s"

@@ -14,9 +14,12 @@ extension Unicode.Scalar {
     /// separators and unassigned code points become U+FFFD.
     package var visible: Self {
         if isPlain { return self }
-        if value < 0x20 { return Self(0x2400 + value) ?? .replacement }
+        let isC0Control = value < 0x20
+        if isC0Control { return Self(0x2400 + value) ?? .replacement }
         if value == 0x7F { return "␡" }
-        if value < 0xA0 || value == 0xAD || properties.isDefaultIgnorableCodePoint { return .replacement }
+        let isC1Control = value < 0xA0
+        let isSoftHyphen = value == 0xAD
+        if isC1Control || isSoftHyphen || properties.isDefaultIgnorableCodePoint { return .replacement }
         switch properties.generalCategory {
         case .control, .format, .surrogate, .lineSeparator, .paragraphSeparator, .unassigned: return .replacement
         default: return self

@@ -34,17 +34,21 @@ enum CharacterTables {
 
     /// Returns an ASCII character that is in the same classes as `byte`, and the other case of `byte`.
     private static func describe(_ byte: Int) -> (model: Int, otherCase: Int) {
-        let control = 0x01
-        let sign = 0x21
-        let upper = 0x5A
-        let lower = 0x7A
+        let controlCharacter = 0x01
+        let punctuation = 0x21
+        let uppercaseLetter = 0x5A
+        let lowercaseLetter = 0x7A
+        // The two cases of a letter differ in the bit 0x20, in ASCII and in Latin-1.
         return switch byte {
+        // ASCII letters.
         case 0x41...0x5A, 0x61...0x7A: (byte, byte ^ 0x20)
         case ..<0x80: (byte, byte)
-        case ..<0xA0: (control, byte)
-        case 0xAA, 0xB5, 0xBA, 0xDF, 0xFF: (lower, byte)
-        case ..<0xC0, 0xD7, 0xF7: (sign, byte)
-        default: (byte < 0xE0 ? upper : lower, byte ^ 0x20)
+        case ..<0xA0: (controlCharacter, byte)
+        // ª, µ, º, ß and ÿ, which have no uppercase form in Latin-1.
+        case 0xAA, 0xB5, 0xBA, 0xDF, 0xFF: (lowercaseLetter, byte)
+        // Symbols, including × and ÷.
+        case ..<0xC0, 0xD7, 0xF7: (punctuation, byte)
+        default: (byte < 0xE0 ? uppercaseLetter : lowercaseLetter, byte ^ 0x20)
         }
     }
 }

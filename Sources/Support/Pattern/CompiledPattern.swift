@@ -19,13 +19,13 @@ final class CompiledPattern: @unchecked Sendable {
         PCRE2_ERROR_UNKNOWN_UNICODE_PROPERTY, PCRE2_ERROR_BACKSLASH_C_CALLER_DISABLED,
     ]
 
-    init(_ written: String, options: UInt32) throws(Pattern.Invalid) {
-        guard written.utf8.count <= Pattern.maxLength else {
+    init(_ source: String, options: UInt32) throws(Pattern.Invalid) {
+        guard source.utf8.count <= Pattern.maxLength else {
             throw Pattern.Invalid(
                 problem: "regular expression is longer than \(Pattern.maxLength) bytes", offset: Pattern.maxLength,
                 isOnlyHere: true)
         }
-        var bytes = Array(written.utf8)
+        var bytes = Array(source.utf8)
         // Enable callouts so that `Matcher` can count steps. Forbid `\C`, because it can split a UTF-8 character, after
         // which a match is undefined (pcre2pattern(3)).
         let code = try Self.compile(&bytes, options: options | PCRE2_AUTO_CALLOUT | PCRE2_NEVER_BACKSLASH_C)
@@ -46,21 +46,23 @@ final class CompiledPattern: @unchecked Sendable {
     deinit { pcre2_code_free_8(code) }
 
     private static func compile(_ bytes: inout [UInt8], options: UInt32) throws(Pattern.Invalid) -> OpaquePointer {
-        let writtenCount = bytes.count
-        var respelled = 0
+        let originalCount = bytes.count
+        var respellingCount = 0
         while true {
             var error: Int32 = 0
             var offset = 0
             // Append a zero byte, so that even an empty pattern is passed as a valid pointer.
             let code = pcre2_compile_8(bytes + [0], bytes.count, options, &error, &offset, CharacterTables.latin1)
             if let code { return code }
-            respelled += 1
-            if respelled <= maxRespellings, respell(&bytes, after: error, at: offset) { continue }
+            respellingCount += 1
+            if respellingCount <= maxRespellings, respell(&bytes, after: error, at: offset) { continue }
             var message = [UInt8](repeating: 0, count: 256)
             let count = pcre2_get_error_message_8(error, &message, 256)
+            // Respelling has made the pattern longer, but the offset must refer to the text that the user wrote.
+            let addedBytes = bytes.count - originalCount
             throw Pattern.Invalid(
                 problem: String(decoding: message.prefix(max(0, Int(count))), as: UTF8.self),
-                offset: max(0, offset - (bytes.count - writtenCount)), isOnlyHere: localErrors.contains(error))
+                offset: max(0, offset - addedBytes), isOnlyHere: localErrors.contains(error))
         }
     }
 

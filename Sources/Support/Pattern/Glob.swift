@@ -10,15 +10,15 @@ package struct Glob: Hashable, Sendable {
 
     /// Whether the whole text matches, byte for byte.
     package func matches(_ text: String) -> Bool {
-        guard parts.count > 1, let first = parts.first, let last = parts.last else {
+        guard parts.count > 1, let prefix = parts.first, let suffix = parts.last else {
             return parts.first?.elementsEqual(text.utf8) == true
         }
-        guard text.utf8.starts(with: first) else { return false }
-        var rest = Array(text.utf8).dropFirst(first.count)
+        guard text.utf8.starts(with: prefix) else { return false }
+        var rest = Array(text.utf8).dropFirst(prefix.count)
         for part in parts.dropFirst().dropLast() where !part.isEmpty {
-            guard let found = rest.firstRange(of: part) else { return false }
-            rest = rest[found.upperBound...]
+            guard let range = rest.firstRange(of: part) else { return false }
+            rest = rest[range.upperBound...]
         }
-        return rest.suffix(last.count).elementsEqual(last)
+        return rest.suffix(suffix.count).elementsEqual(suffix)
     }
 }

@@ -55,8 +55,8 @@ final class Matcher: @unchecked Sendable {
     private func step(_ block: UnsafeMutablePointer<pcre2_callout_block_8>) -> Int32 {
         // Charge more for a long item and a long remaining name, because one item, such as a large character class with
         // `*`, may be compared with the whole rest of the name.
-        let rest = block.pointee.subject_length - block.pointee.current_position
-        steps += baseCost + block.pointee.next_item_length * rest / 1024
+        let remainingBytes = block.pointee.subject_length - block.pointee.current_position
+        steps += baseCost + block.pointee.next_item_length * remainingBytes / 1024
         return steps > limit ? PCRE2_ERROR_CALLOUT : 0
     }
 }

@@ -63,16 +63,16 @@ package struct Pattern: Hashable, Sendable {
 
         /// The steps of all matches so far.
         package private(set) var spent = 0
-        private var granted: Int
+        private var grantedSteps: Int
 
         /// Spending the default budget takes a few tenths of a second.
-        package init(steps: Int = 50 * Pattern.maxSteps) { granted = steps }
+        package init(steps: Int = 50 * Pattern.maxSteps) { grantedSteps = steps }
 
         /// Runs one match and charges its steps to the budget. `match` receives its step limit and returns the steps
         /// that it took.
         fileprivate mutating func spend(_ match: (_ limit: Int) -> Int) {
-            granted += Self.stepsPerMatch
-            let limit = min(Pattern.maxSteps, granted - spent)
+            grantedSteps += Self.stepsPerMatch
+            let limit = min(Pattern.maxSteps, grantedSteps - spent)
             spent += min(limit, match(limit))
         }
     }

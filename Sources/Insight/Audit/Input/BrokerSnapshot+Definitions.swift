@@ -6,24 +6,26 @@ extension BrokerSnapshot {
     /// wrote the file. If the file names no version, that is 3.13 when it has mirroring policies, and 4.3 otherwise.
     ///
     /// With `vhost`, only that vhost is included. Items that name no vhost are placed in it, or else in "/".
-    package init(_ definitions: BrokerDefinitions, file: String, vhost only: String? = nil) {
-        let mirrors = definitions.policies?.contains { $0.definition["ha-mode"] != nil } == true
-        let version = definitions.rabbitVersion ?? (mirrors ? "3.13" : "4.3")
+    package init(_ definitions: BrokerDefinitions, file: String, vhost onlyVhost: String? = nil) {
+        let hasMirroring = definitions.policies?.contains { $0.definition["ha-mode"] != nil } == true
+        let version = definitions.rabbitVersion ?? (hasMirroring ? "3.13" : "4.3")
         self.init(source: file, broker: EndpointCapabilities(product: .rabbitMQ, version: version))
         isLive = false
         isVersionAssumed = definitions.rabbitVersion == nil
-        let defaultVhost = only ?? "/"
-        readPolicies(definitions, unnamed: defaultVhost)
-        if let only { policies.removeAll { $0.vhost.exact != only.exact } }
+        let defaultVhost = onlyVhost ?? "/"
+        readPolicies(definitions, defaultVhost: defaultVhost)
+        if let onlyVhost { policies.removeAll { $0.vhost.exact != onlyVhost.exact } }
         let index = PolicyIndex(policies, on: broker)
-        let defaults = Dictionary((definitions.vhosts ?? []).map { ($0.name.exact, $0.defaultQueueType) }) { $1 }
+        let defaultTypesByVhost = Dictionary((definitions.vhosts ?? []).map { ($0.name.exact, $0.defaultQueueType) }) {
+            _, last in last
+        }
         queues = (definitions.queues ?? []).map { declared in
             var queue = QueueInfo(vhost: declared.vhost ?? defaultVhost, name: declared.name)
             queue.durable = declared.durable
             queue.autoDelete = declared.autoDelete
             queue.arguments = declared.arguments
             let mayUseDefaultType = declared.durable && !declared.autoDelete
-            let defaultType = mayUseDefaultType ? defaults[queue.vhost.exact] ?? nil : nil
+            let defaultType = mayUseDefaultType ? defaultTypesByVhost[queue.vhost.exact] ?? nil : nil
             let type = declared.arguments["x-queue-type"]?.stringValue ?? declared.type ?? defaultType
             queue.type = type.map(QueueType.init(rawValue:)) ?? .classic
             queue.policy = index.matching(queue.id, PolicySubject(queueType: queue.type))?.name
@@ -60,15 +62,15 @@ extension BrokerSnapshot {
         forwarders = Forwarders(parameters: parameters)
         addStandardExchanges()
         leftOut = index.leftOut
-        guard let only else { return }
-        queues.removeAll { $0.vhost.exact != only.exact }
-        exchanges.removeAll { $0.vhost.exact != only.exact }
+        guard let onlyVhost else { return }
+        queues.removeAll { $0.vhost.exact != onlyVhost.exact }
+        exchanges.removeAll { $0.vhost.exact != onlyVhost.exact }
     }
 
-    private mutating func readPolicies(_ definitions: BrokerDefinitions, unnamed: String) {
+    private mutating func readPolicies(_ definitions: BrokerDefinitions, defaultVhost: String) {
         policies = (definitions.policies ?? []).map {
             PolicyInfo(
-                vhost: $0.vhost ?? unnamed, name: $0.name, pattern: $0.pattern, appliesTo: $0.appliesTo ?? "all",
+                vhost: $0.vhost ?? defaultVhost, name: $0.name, pattern: $0.pattern, appliesTo: $0.appliesTo ?? "all",
                 priority: $0.priority ?? 0, definition: $0.definition)
         }
         for parameter in definitions.parameters ?? [] where parameter.component == "operator_policy" {
@@ -79,7 +81,7 @@ extension BrokerSnapshot {
                 continue
             }
             var policy = PolicyInfo(
-                vhost: parameter.vhost ?? unnamed, name: parameter.name, pattern: pattern,
+                vhost: parameter.vhost ?? defaultVhost, name: parameter.name, pattern: pattern,
                 appliesTo: fields["apply-to"]?.stringValue ?? "all", priority: fields["priority"]?.integerValue ?? 0,
                 definition: definition)
             policy.isOperator = true
@@ -93,9 +95,9 @@ extension BrokerSnapshot {
             "amq.direct": "direct", "amq.fanout": "fanout", "amq.topic": "topic", "amq.headers": "headers",
             "amq.match": "headers",
         ]
-        let declared = Set(exchanges.map(\.id))
+        let declaredIDs = Set(exchanges.map(\.id))
         for vhost in (queues.map(\.vhost) + exchanges.map(\.vhost)).distinctNames {
-            for (name, type) in types where !declared.contains(ObjectID(vhost: vhost, name: name)) {
+            for (name, type) in types where !declaredIDs.contains(ObjectID(vhost: vhost, name: name)) {
                 var exchange = ExchangeInfo(vhost: vhost, name: name)
                 exchange.type = type
                 exchange.durable = true

@@ -43,38 +43,39 @@ package struct BrokerSnapshot: Sendable {
     package static func read(_ endpoint: any Inspecting, vhost: String? = nil) async throws(EndpointError)
         -> BrokerSnapshot
     {
-        var survey = BrokerSnapshot(source: endpoint.address, broker: try await endpoint.capabilities())
+        var snapshot = BrokerSnapshot(source: endpoint.address, broker: try await endpoint.capabilities())
         // Read the queues first. A client declares a dead-letter exchange before its queue, so the exchange of a queue
         // that was just declared is sure to be in the later lists.
-        survey.queues = try await endpoint.everyQueue(vhost: vhost)
-        survey.exchanges = try await endpoint.everyExchange(vhost: vhost)
-        survey.bindings = try await endpoint.bindings(.all(vhost: vhost))
-        survey.policies = try await endpoint.allPolicies(vhost: vhost)
-        survey.nodes =
-            try await survey.optional("Nodes") { () throws(EndpointError) in try await endpoint.nodes() } ?? []
-        survey.forwarders = try await .read(at: endpoint)
-        if let gap = survey.forwarders.gap {
-            survey.gaps.append("Shovels and federation links were not checked: \(gap).")
+        snapshot.queues = try await endpoint.everyQueue(vhost: vhost)
+        snapshot.exchanges = try await endpoint.everyExchange(vhost: vhost)
+        snapshot.bindings = try await endpoint.bindings(.all(vhost: vhost))
+        snapshot.policies = try await endpoint.allPolicies(vhost: vhost)
+        snapshot.nodes =
+            try await snapshot.optional("Nodes") { () throws(EndpointError) in try await endpoint.nodes() } ?? []
+        snapshot.forwarders = try await .read(at: endpoint)
+        if let gap = snapshot.forwarders.gap {
+            snapshot.gaps.append("Shovels and federation links were not checked: \(gap).")
         }
         let overview = try await endpoint.overview()
         if overview.statisticsDisabled == true {
-            survey.gaps.append("Clients and messages were not checked: the broker keeps no statistics.")
+            snapshot.gaps.append("Clients and messages were not checked: the broker keeps no statistics.")
         } else {
-            try await survey.readTraffic(
+            try await snapshot.readTraffic(
                 endpoint, vhost: vhost, holdsMessages: overview.queueTotals.messages?.value != 0)
         }
-        let vhosts = try await endpoint.vhosts().filter { (vhost ?? $0.name).exact == $0.name.exact }
-        let closed = vhosts.filter(\.isClosed)
+        let vhosts = try await endpoint.vhosts().filter { vhost == nil || vhost.exact == $0.name.exact }
+        let closedVhosts = vhosts.filter(\.isClosed)
         // An audit that has seen nothing must not say that all is well.
-        guard closed.count < vhosts.count else {
+        guard closedVhosts.count < vhosts.count else {
             throw .forbidden(
-                (vhost ?? closed.first?.name).map { "vhost '\($0)'" } ?? "the vhost to audit", tagNeeded: nil)
+                (vhost ?? closedVhosts.first?.name).map { "vhost '\($0)'" } ?? "the vhost to audit", tagNeeded: nil)
         }
-        if let first = closed.first {
-            let others = closed.count == 1 ? "" : " and \(closed.count - 1) more"
-            survey.gaps.append("Vhost \(first.name)\(others) was not checked: the user has no permission there.")
+        if let firstClosed = closedVhosts.first {
+            let others = closedVhosts.count == 1 ? "" : " and \(closedVhosts.count - 1) more"
+            snapshot.gaps.append(
+                "Vhost \(firstClosed.name)\(others) was not checked: the user has no permission there.")
         }
-        return survey
+        return snapshot
     }
 
     private mutating func readTraffic(
@@ -93,16 +94,15 @@ package struct BrokerSnapshot: Sendable {
         }
         // The list with the queues' byte counts is the most expensive request, so skip it unless there are durable
         // classic queues, which are the only ones that need it.
-        let candidates = queues.indices.filter {
-            queues[$0].durable == true && queues[$0].type ?? .classic == .classic
-        }
-        guard holdsMessages, !candidates.isEmpty else { return }
+        let hasDurableClassicQueue = queues.contains { $0.durable == true && ($0.type ?? .classic) == .classic }
+        guard holdsMessages, hasDurableClassicQueue else { return }
         if queues.allSatisfy({ $0.messageBytes == nil }) {
-            let contents = Dictionary(try await endpoint.queueContents(vhost: vhost).map { ($0.id, $0) }) { $1 }
-            for place in queues.indices {
-                guard let found = contents[queues[place].id] else { continue }
-                queues[place].messageBytes = found.messageBytes
-                queues[place].messageBytesPersistent = found.messageBytesPersistent
+            let contents = try await endpoint.queueContents(vhost: vhost)
+            let contentsByID = Dictionary(contents.map { ($0.id, $0) }) { _, last in last }
+            for index in queues.indices {
+                guard let content = contentsByID[queues[index].id] else { continue }
+                queues[index].messageBytes = content.messageBytes
+                queues[index].messageBytesPersistent = content.messageBytesPersistent
             }
         }
     }

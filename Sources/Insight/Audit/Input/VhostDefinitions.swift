@@ -24,9 +24,13 @@ package struct VhostDefinitions: Sendable {
     /// The warnings and critical findings that `before` does not have, or has with a lower severity. The worst come
     /// first.
     package func findings(addedSince before: VhostDefinitions, on broker: EndpointCapabilities) -> [Finding] {
-        let known = Dictionary(before.findings(on: broker).map { ($0.key, $0.severity) }, uniquingKeysWith: max)
-        return findings(on: broker).filter { $0.severity > (known[$0.key] ?? .note) }
-            .sorted { ($1.severity, $0.rule.rawValue, $0.subject.id) < ($0.severity, $1.rule.rawValue, $1.subject.id) }
+        let earlierSeverities = Dictionary(
+            before.findings(on: broker).map { ($0.key, $0.severity) }, uniquingKeysWith: max)
+        let newFindings = findings(on: broker).filter { $0.severity > (earlierSeverities[$0.key] ?? .note) }
+        return newFindings.sorted { left, right in
+            if left.severity != right.severity { return left.severity > right.severity }
+            return (left.rule.rawValue, left.subject.id) < (right.rule.rawValue, right.subject.id)
+        }
     }
 
     private func findings(on broker: EndpointCapabilities) -> [Finding] {

@@ -36,7 +36,9 @@ package enum Grade: String, CaseIterable, Sendable, Codable {
         switch findings.lazy.map(\.severity).max() {
         case nil: self = .a
         case .note: self = .b
-        case .warning: self = Set(findings.lazy.filter { $0.severity == .warning }.map(\.rule)).count == 1 ? .c : .d
+        case .warning:
+            let rulesWithWarnings = Set(findings.lazy.filter { $0.severity == .warning }.map(\.rule))
+            self = rulesWithWarnings.count == 1 ? .c : .d
         case .critical: self = .f
         }
     }

@@ -57,7 +57,9 @@ extension AuditReport {
     /// they are escaped.
     private static func message(_ text: String) -> JSONValue {
         let escapes = [("\\", "\\\\"), ("[", "\\["), ("]", "\\]"), ("{", "{{"), ("}", "}}")]
-        return ["text": .string(escapes.reduce(text) { $0.replacing($1.0, with: $1.1) })]
+        var escapedText = text
+        for (character, escape) in escapes { escapedText = escapedText.replacing(character, with: escape) }
+        return ["text": .string(escapedText)]
     }
 }
 

@@ -13,32 +13,33 @@ extension AuditReport {
     }
 
     /// A function that formats an object's name, and adds its vhost if the report covers several vhosts.
-    private var naming: (ObjectID) -> String {
-        let hasSeveral = hasSeveralVhosts
-        return { hasSeveral && !$0.vhost.isEmpty ? "\($0.name) in \($0.vhost)" : $0.name }
+    private var nameFormatter: (ObjectID) -> String {
+        let showsVhosts = hasSeveralVhosts
+        return { showsVhosts && !$0.vhost.isEmpty ? "\($0.name) in \($0.vhost)" : $0.name }
     }
 
     /// The lines of plain text.
     package var text: [String] {
-        let name = naming
+        let displayName = nameFormatter
         var lines = ["Audit of \(headline)"]
         for finding in findings {
             lines += [
-                "", "\(finding.severity.rawValue.uppercased())  \(finding.rule.rawValue)  \(name(finding.subject.id))",
+                "",
+                "\(finding.severity.rawValue.uppercased())  \(finding.rule.rawValue)  \(displayName(finding.subject.id))",
                 "    \(finding.path.drawing)", "    \(finding.loss)", "    Change: \(finding.remedy)",
                 "    See it: warren drill run \(finding.rule.drill.rawValue)",
             ]
         }
         if !grades.isEmpty { lines += ["", "Queues"] }
         for (grade, queues) in queuesByGrade {
-            lines.append("    \(grade.rawValue)  \(queues.map(name).joined(separator: ", "))")
+            lines.append("    \(grade.rawValue)  \(queues.map(displayName).joined(separator: ", "))")
         }
         return lines + (remarks.isEmpty ? [] : [""] + remarks) + ["", verdict]
     }
 
     /// The lines of a Markdown document.
     package var markdown: [String] {
-        let name = naming
+        let displayName = nameFormatter
         func row(_ cells: String...) -> String { "| " + cells.map(Self.escaped).joined(separator: " | ") + " |" }
         var lines = ["# Audit of \(Self.escaped(headline))", "", "**\(verdict)**"]
         if !remarks.isEmpty { lines += [""] + remarks.map { "- \(Self.escaped($0))" } }
@@ -47,13 +48,16 @@ extension AuditReport {
             lines.append("| --- | --- | --- | --- | --- | --- | --- |")
             lines += findings.map {
                 row(
-                    $0.severity.rawValue, $0.rule.rawValue, name($0.subject.id), $0.path.drawing, $0.loss, $0.remedy,
+                    $0.severity.rawValue, $0.rule.rawValue, displayName($0.subject.id), $0.path.drawing, $0.loss,
+                    $0.remedy,
                     $0.rule.drill.rawValue)
             }
         }
         guard !grades.isEmpty else { return lines }
         return lines + ["", "## Queues", "", row("Grade", "Meaning", "Queues"), "| --- | --- | --- |"]
-            + queuesByGrade.map { row($0.rawValue, $0.meaning, $1.map(name).joined(separator: ", ")) }
+            + queuesByGrade.map { grade, queues in
+                row(grade.rawValue, grade.meaning, queues.map(displayName).joined(separator: ", "))
+            }
     }
 
     /// Escapes Markdown's markup, so that a queue's name cannot become a link or a picture.

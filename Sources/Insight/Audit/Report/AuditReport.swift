@@ -28,37 +28,46 @@ package struct AuditReport: Sendable {
     package let remarks: [String]
 
     /// Applies every rule to a snapshot, and leaves out the findings that the ignore list names.
-    package init(_ survey: BrokerSnapshot, ignoring ignores: IgnoreList = IgnoreList()) {
-        let auditor = Auditor(survey)
-        let all = auditor.findings
-        let (kept, unused) = ignores.apply(to: all)
-        let ranks = Dictionary(uniqueKeysWithValues: zip(Rule.allCases, 0...))
-        // Sort indices by small keys, because sorting the findings themselves would copy them many times.
-        let keys = kept.map { (severity: $0.severity, rank: ranks[$0.rule] ?? 0, id: $0.subject.id) }
-        findings = kept.indices.sorted {
-            (keys[$1].severity, keys[$0].rank, keys[$0].id) < (keys[$0].severity, keys[$1].rank, keys[$1].id)
-        }.map { kept[$0] }
-        source = survey.source
-        product = survey.broker.productTitle
-        isLive = survey.isLive
-        ignored = all.count - kept.count
-        let alreadyLeftOut = Set(survey.leftOut.map(\.policy))
-        let leftOut = survey.leftOut + auditor.policies.leftOut.filter { !alreadyLeftOut.contains($0.policy) }
-        var remarks = survey.gaps + leftOut.map { "The policy \($0.policy.name) was left out: \($0.cause)." }
-        grade = remarks.isEmpty ? Grade(findings) : nil
+    package init(_ snapshot: BrokerSnapshot, ignoring ignoreList: IgnoreList = IgnoreList()) {
+        let auditor = Auditor(snapshot)
+        let allFindings = auditor.findings
+        let (keptFindings, unusedLines) = ignoreList.apply(to: allFindings)
+        findings = Self.mostSevereFirst(keptFindings)
+        source = snapshot.source
+        product = snapshot.broker.productTitle
+        isLive = snapshot.isLive
+        ignored = allFindings.count - keptFindings.count
+        let alreadyLeftOut = Set(snapshot.leftOut.map(\.policy))
+        let leftOut = snapshot.leftOut + auditor.policies.leftOut.filter { !alreadyLeftOut.contains($0.policy) }
+        var remarks = snapshot.gaps + leftOut.map { "The policy \($0.policy.name) was left out: \($0.cause)." }
+        let isComplete = remarks.isEmpty
+        grade = isComplete ? Grade(findings) : nil
         queueCount = auditor.queuesByID.count
-        let ungraded = Set(leftOut.map(\.policy.vhost))
-        var byQueue = auditor.queuesByID.mapValues { _ in [Finding]() }.filter { !ungraded.contains($0.key.vhost) }
-        for finding in findings { for queue in finding.queues { byQueue[queue]?.append(finding) } }
-        grades = byQueue.mapValues(Grade.init)
-        if !survey.isLive {
+        let ungradedVhosts = Set(leftOut.map(\.policy.vhost))
+        var findingsByQueue = auditor.queuesByID.mapValues { _ in [Finding]() }.filter {
+            !ungradedVhosts.contains($0.key.vhost)
+        }
+        for finding in findings { for queue in finding.queues { findingsByQueue[queue]?.append(finding) } }
+        grades = findingsByQueue.mapValues(Grade.init)
+        if !snapshot.isLive {
             remarks.append("A file does not include clients, messages, nodes or objects that clients declare.")
-        } else if survey.broker.product == .lavinMQ {
+        } else if snapshot.broker.product == .lavinMQ {
             remarks.append("Transient messages and followers were not checked: LavinMQ does not report them.")
-        } else if survey.nodes.count == 1 {
+        } else if snapshot.nodes.count == 1 {
             remarks.append("The broker has one node: if its disk fails, all messages are lost.")
         }
-        self.remarks = remarks + unused.map { "Line \($0) of the ignore file matches no finding." }
+        self.remarks = remarks + unusedLines.map { "Line \($0) of the ignore file matches no finding." }
+    }
+
+    private static func mostSevereFirst(_ findings: [Finding]) -> [Finding] {
+        let ranks = Dictionary(uniqueKeysWithValues: zip(Rule.allCases, 0...))
+        // Sort indices by small keys, because sorting the findings themselves would copy them many times.
+        let keys = findings.map { (severity: $0.severity, rank: ranks[$0.rule] ?? 0, id: $0.subject.id) }
+        let sortedIndices = findings.indices.sorted { left, right in
+            if keys[left].severity != keys[right].severity { return keys[left].severity > keys[right].severity }
+            return (keys[left].rank, keys[left].id) < (keys[right].rank, keys[right].id)
+        }
+        return sortedIndices.map { findings[$0] }
     }
 
     /// How many findings there are of each severity: "1 critical, 2 warnings, 0 notes".

@@ -32,14 +32,15 @@ package struct IgnoreList: Sendable {
         let text = text.trimmingPrefix("\u{FEFF}")
         for (line, content) in zip(1..., text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)) {
             var words = content.split(whereSeparator: \.isWhitespace)[...]
-            guard let first = words.popFirst(), !first.hasPrefix("#") else { continue }
-            let rules = Set(Rule.allCases.filter { Glob(first).matches($0.rawValue) })
+            guard let rulePattern = words.popFirst(), !rulePattern.hasPrefix("#") else { continue }
+            let rules = Set(Rule.allCases.filter { Glob(rulePattern).matches($0.rawValue) })
             guard !rules.isEmpty else {
-                throw Problem(description: "line \(line): there is no rule '\(first)'; see --list-rules")
+                throw Problem(description: "line \(line): there is no rule '\(rulePattern)'; see --list-rules")
             }
-            let split = words.dropLast().lastIndex(of: "in")
-            let name = words[..<(split ?? words.endIndex)]
-            let vhost = split.map { words[($0 + 1)...] } ?? []
+            // The last "in" that is followed by another word separates the name from the vhost.
+            let indexOfIn = words.dropLast().lastIndex(of: "in")
+            let name = words[..<(indexOfIn ?? words.endIndex)]
+            let vhost = indexOfIn.map { words[($0 + 1)...] } ?? []
             func glob(_ words: ArraySlice<Substring>) -> Glob {
                 Glob(words.isEmpty ? "*" : words.joined(separator: " "))
             }
@@ -52,15 +53,15 @@ package struct IgnoreList: Sendable {
 
     /// Returns the findings that no line matches, and the numbers of the lines that match no finding.
     func apply(to findings: [Finding]) -> (kept: [Finding], unused: [Int]) {
-        var used: Set<Int> = []
-        let kept = findings.filter { finding in
+        var usedLines: Set<Int> = []
+        let keptFindings = findings.filter { finding in
             let id = finding.subject.id
-            let lines = entries.filter {
+            let matchingEntries = entries.filter {
                 $0.rules.contains(finding.rule) && $0.name.matches(id.name) && $0.vhost.matches(id.vhost)
             }
-            used.formUnion(lines.map(\.line))
-            return lines.isEmpty
+            usedLines.formUnion(matchingEntries.map(\.line))
+            return matchingEntries.isEmpty
         }
-        return (kept, entries.map(\.line).filter { !used.contains($0) })
+        return (keptFindings, entries.map(\.line).filter { !usedLines.contains($0) })
     }
 }

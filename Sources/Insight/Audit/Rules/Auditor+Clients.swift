@@ -6,10 +6,10 @@ extension Auditor {
     /// The findings about publishers. They lower the broker's grade but no queue's, because the broker does not report
     /// which exchanges a channel publishes to.
     var publishers: [Finding] {
-        let clients = Dictionary(grouping: survey.channels) {
+        let channelsByClient = Dictionary(grouping: survey.channels) {
             ObjectID(vhost: $0.vhost ?? "", name: Self.client($0.connectionDetails, user: $0.user))
         }
-        return clients.flatMap { client, channels in
+        return channelsByClient.flatMap { client, channels in
             func finding(_ rule: Rule, _ severity: Severity, to end: Path.Step, loss: String, remedy: String) -> Finding
             {
                 Finding(
@@ -20,29 +20,30 @@ extension Auditor {
             func sum(_ channels: [ChannelInfo], _ counter: (MessageStats) -> Measured?) -> Int {
                 channels.reduce(nil) { Measured.sum($0, $1.messageStats.flatMap(counter)) }?.value ?? 0
             }
-            var found: [Finding] = []
-            let unconfirmed = sum(channels.filter { $0.confirm == false && $0.transactional != true }, \.publish)
-            if unconfirmed > 0 {
-                found.append(
+            var findings: [Finding] = []
+            let unconfirmedCount = sum(channels.filter { $0.confirm == false && $0.transactional != true }, \.publish)
+            if unconfirmedCount > 0 {
+                findings.append(
                     finding(
                         .noConfirms, .warning, to: Path.Step(.end, "the broker", via: "no confirms"),
                         loss:
-                            "It has published \(unconfirmed.counting("message")) without confirms: those in flight are "
+                            "It has published \(unconfirmedCount.counting("message")) without confirms: those in flight are "
                             + "silently lost when a connection or a node fails.",
                         remedy: "Turn on publisher confirms in the client, and send unconfirmed messages again."))
             }
-            let dropped = sum(channels, \.dropUnroutable)
-            if dropped > 0 {
-                let doubt = otherCauseOfDrops(channels, in: client.vhost)
-                found.append(
+            let droppedCount = sum(channels, \.dropUnroutable)
+            if droppedCount > 0 {
+                let otherCause = otherCauseOfDrops(channels, in: client.vhost)
+                findings.append(
                     finding(
-                        .unroutableDropped, doubt == nil ? .critical : .warning,
+                        .unroutableDropped, otherCause == nil ? .critical : .warning,
                         to: Path.Step(.end, "no queue", isWeak: true),
-                        loss: "\(dropped.grouped) of its messages matched no binding and were dropped"
-                            + (doubt.map { ", unless they were \($0), which RabbitMQ also counts as dropped." } ?? "."),
+                        loss: "\(droppedCount.grouped) of its messages matched no binding and were dropped"
+                            + (otherCause.map { ", unless they were \($0), which RabbitMQ also counts as dropped." }
+                                ?? "."),
                         remedy: "Publish with mandatory and handle the returns, or add an alternate exchange."))
             }
-            return found
+            return findings
         }
     }
 
@@ -59,43 +60,43 @@ extension Auditor {
 
     func consuming(of queue: AuditedQueue) -> [Finding] {
         // Streams are skipped, because they keep their messages after a delivery.
-        guard queue.kind != .stream, !queue.isTemporary, var all = consumers[queue.id] else { return [] }
+        guard queue.kind != .stream, !queue.isTemporary, var queueConsumers = consumers[queue.id] else { return [] }
         // Skip the consumers of shovels and federation links that run inside the broker, which have no peer address.
         // The forwarding rules check those by their definitions.
         if survey.forwarders.all.contains(where: { $0.consumes(queue.id) || $0.source == nil }) {
-            all.removeAll { $0.channelDetails?.peerHost == nil && !$0.isLink }
+            queueConsumers.removeAll { $0.channelDetails?.peerHost == nil && !$0.isLink }
         }
-        func step(_ some: [ConsumerInfo], via: String) -> [Path.Step]? {
-            guard let first = some.first else { return nil }
-            let others = some.count > 1 ? " and \(some.count - 1) more" : ""
+        func consumerSteps(_ consumers: [ConsumerInfo], via: String) -> [Path.Step]? {
+            guard let first = consumers.first else { return nil }
+            let others = consumers.count > 1 ? " and \(consumers.count - 1) more" : ""
             let name = Self.client(first.channelDetails, user: first.channelDetails?.user) + others
             return [Path.Step(.consumer, name, via: via, isWeak: true)]
         }
-        var found: [Finding] = []
-        if let behind = step(all.filter { $0.ackRequired == false }, via: "automatic acks") {
-            found.append(
+        var findings: [Finding] = []
+        if let steps = consumerSteps(queueConsumers.filter { $0.ackRequired == false }, via: "automatic acks") {
+            findings.append(
                 finding(
-                    .autoAck, .critical, queue, behind: behind,
+                    .autoAck, .critical, queue, behind: steps,
                     loss: "When the consumer crashes, all deliveries that it has not processed yet are lost.",
                     remedy: "Use manual acks in the client, and acknowledge after the work is done."))
         }
         // AMQP 1.0 links are skipped, because they are limited by their credit instead of a prefetch.
-        let unlimited = all.filter {
+        let consumersWithoutPrefetch = queueConsumers.filter {
             $0.ackRequired == true && $0.prefetchCount == 0 && !$0.isLink
                 && !limitedChannels.contains($0.channelDetails?.name ?? "")
         }
-        if let behind = step(unlimited, via: "no prefetch") {
-            let drops = queue.deliveryLimit != nil && queue.deadLetterExchange == nil
-            found.append(
+        if let steps = consumerSteps(consumersWithoutPrefetch, via: "no prefetch") {
+            let dropsAtDeliveryLimit = queue.deliveryLimit != nil && queue.deadLetterExchange == nil
+            findings.append(
                 finding(
-                    .noPrefetch, drops ? .warning : .note, queue, behind: behind,
+                    .noPrefetch, dropsAtDeliveryLimit ? .warning : .note, queue, behind: steps,
                     loss: "A backlog goes into the consumer's memory at once; if it crashes, "
-                        + (drops
+                        + (dropsAtDeliveryLimit
                             ? "all those messages get closer to being dropped at the delivery limit."
                             : "nothing is lost, but all those messages are delivered again."),
                     remedy: "Set a prefetch in the client (basic.qos), such as 100."))
         }
-        return found
+        return findings
     }
 
     /// A client name that stays the same when the client reconnects, so that an ignore file can refer to it.

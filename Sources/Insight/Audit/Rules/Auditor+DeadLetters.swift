@@ -12,10 +12,10 @@ extension Auditor {
         var sources = [QueueID: [AuditedQueue]]()
         for queue in queues {
             guard let exchange = queue.deadLetterExchange else { continue }
-            let own = routing.deadLetterRoutes(
+            let queueRoutes = routing.deadLetterRoutes(
                 of: queue.id, exchange: exchange, key: queue.deadLetterKey, limit: Self.maxRouteQueues)
-            routes[queue.id] = own
-            for target in own.flatMap({ $0.queueIDs(in: queue.id.vhost) }) {
+            routes[queue.id] = queueRoutes
+            for target in queueRoutes.flatMap({ $0.queueIDs(in: queue.id.vhost) }) {
                 sources[target, default: []].append(queue)
             }
         }
@@ -34,10 +34,12 @@ extension Auditor {
     func deadLetters(
         of queue: AuditedQueue, routes: [QueueID: [DeadLetterRoute]], findings: [QueueID: [Finding]]
     ) -> [Finding] {
-        guard let own = routes[queue.id] else { return [] }
-        if let found = deadEnd(of: queue, routes: own) ?? cycle(from: queue, routes: routes) { return [found] }
-        let unsafe = own.lazy.compactMap { self.unsafe($0, of: queue, findings: findings) }.first
-        return [unsafe, atMostOnce(queue)].compactMap { $0 }
+        guard let queueRoutes = routes[queue.id] else { return [] }
+        if let finding = deadEnd(of: queue, routes: queueRoutes) ?? cycle(from: queue, routes: routes) {
+            return [finding]
+        }
+        let unsafeTarget = queueRoutes.lazy.compactMap { self.unsafeTarget($0, of: queue, findings: findings) }.first
+        return [unsafeTarget, atMostOnce(queue)].compactMap { $0 }
     }
 
     /// The messages that a queue dead-letters, as the subject of a sentence.
@@ -78,23 +80,25 @@ extension Auditor {
         let (severity, words) = fate(in: queue)
         let type = routing.exchanges[exchange]?.type
         let catchAllKey = type == "topic" ? "#" : nil
-        let key = type == "fanout" ? "" : route.key ?? catchAllKey
+        let bindingKey = type == "fanout" ? "" : route.key ?? catchAllKey
         let via = type == "fanout" ? "" : route.key ?? ""
-        let isDefault = exchange.name.isEmpty
+        let isDefaultExchange = exchange.name.isEmpty
+        // A missing queue is not declared here, because its client's own declaration could then be refused.
+        func changes() -> [FixStep] {
+            guard !isDefaultExchange, let bindingKey else { return [] }
+            return addingSafeQueue(named: queue.name + ".dead-letters", behind: exchange, key: bindingKey)
+        }
         return finding(
             .deadLetterUnroutable, severity, queue,
             behind: [step(to: exchange.name), Path.Step(.end, "no queue", via: via, isWeak: true)],
             loss: "\(words): "
-                + (isDefault
+                + (isDefaultExchange
                     ? "there is no queue \(via)."
                     : "\(exchange.name) has no binding to a queue\(via.isEmpty ? "" : " for the key \(via)")."),
-            remedy: isDefault
+            remedy: isDefaultExchange
                 ? "Declare that queue, or set dead-letter-routing-key to the name of another one."
                 : "Bind a queue to \(exchange.name)\(via.isEmpty ? "" : " with that key").",
-            // A missing queue is not declared here, because its client's own declaration could then be refused.
-            changes: isDefault
-                ? [] : key.map { addingSafeQueue(named: queue.name + ".dead-letters", behind: exchange, key: $0) } ?? []
-        )
+            changes: changes())
     }
 
     /// Finds a dead-letter cycle. The broker does not dead-letter a message into a queue that has dead-lettered it
@@ -105,19 +109,23 @@ extension Auditor {
         for _ in 0..<Self.maxCycleLength {
             // If a cycle depends on a delivery limit, report it only for the queue that has the limit.
             let startsAtLimit = queue === start && queue.deliveryLimit != nil
-            let passesOn = queue.messageTTL != nil || queue.dropsHead || startsAtLimit
-            guard passesOn, let exchange = queue.deadLetterExchange, let own = routes[queue.id], let route = own.first,
-                let name = route.queues?.first, own.allSatisfy({ $0.queues == [name] }),
-                let next = queuesByID[QueueID(vhost: start.id.vhost, name: name)]
+            let deadLettersWithoutRejection = queue.messageTTL != nil || queue.dropsHead || startsAtLimit
+            guard deadLettersWithoutRejection, let exchange = queue.deadLetterExchange,
+                let queueRoutes = routes[queue.id]
             else { return nil }
-            steps += [step(to: exchange), Path.Step(.queue, name, via: route.key ?? "", isWeak: next === start)]
-            if next === start { return cycle(from: start, through: steps, last: queue) }
-            queue = next
+            // Follow the dead letters only if all of them go to one and the same queue.
+            guard let route = queueRoutes.first, let name = route.queues?.first,
+                queueRoutes.allSatisfy({ $0.queues == [name] }),
+                let nextQueue = queuesByID[QueueID(vhost: start.id.vhost, name: name)]
+            else { return nil }
+            steps += [step(to: exchange), Path.Step(.queue, name, via: route.key ?? "", isWeak: nextQueue === start)]
+            if nextQueue === start { return cycle(from: start, through: steps, lastQueue: queue) }
+            queue = nextQueue
         }
         return nil
     }
 
-    private func cycle(from start: AuditedQueue, through steps: [Path.Step], last: AuditedQueue) -> Finding {
+    private func cycle(from start: AuditedQueue, through steps: [Path.Step], lastQueue: AuditedQueue) -> Finding {
         let isByLimit = start.messageTTL == nil && !start.dropsHead
         let cause =
             if let ttl = start.messageTTL {
@@ -127,16 +135,19 @@ extension Auditor {
             } else {
                 "is pushed out of the full queue"
             }
-        let isHeld = last.keepsDeadLetters && survey.broker.product == .rabbitMQ
+        let isHeld = lastQueue.keepsDeadLetters && survey.broker.product == .rabbitMQ
+        let isByDefaultLimit = isByLimit && !start.has("delivery-limit")
         return finding(
-            .deadLetterCycle, isByLimit && !start.has("delivery-limit") ? .note : .warning, start, behind: steps,
+            .deadLetterCycle, isByDefaultLimit ? .note : .warning, start, behind: steps,
             loss: "A message that \(cause) would come back to this queue without a rejection, so the broker "
                 + (isHeld ? "never delivers it again." : "drops it."),
             remedy: "Route such messages to a queue without a dead-letter exchange.")
     }
 
     /// A finding if every target queue of the route can lose messages in a way that the source `queue` cannot.
-    private func unsafe(_ route: DeadLetterRoute, of queue: AuditedQueue, findings: [QueueID: [Finding]]) -> Finding? {
+    private func unsafeTarget(_ route: DeadLetterRoute, of queue: AuditedQueue, findings: [QueueID: [Finding]])
+        -> Finding?
+    {
         let targets = route.queueIDs(in: queue.id.vhost)
         guard let exchange = queue.deadLetterExchange else { return nil }
         let rulesOfSource = (findings[queue.id] ?? []).map(\.rule)

@@ -6,14 +6,20 @@ extension Auditor {
     var exchanges: [Finding] {
         // Collect the exchanges that serve as dead-letter or alternate exchanges. If one of them is unbound, that is
         // reported for the queue or exchange that uses it.
-        let used = Set(
-            queues.compactMap { queue in queue.deadLetterExchange.map { ObjectID(vhost: queue.id.vhost, name: $0) } }
-                + routing.exchanges.compactMap { id, exchange in
-                    exchange.alternate.flatMap { $0.exact == id.name.exact ? nil : ObjectID(vhost: id.vhost, name: $0) }
-                })
+        let deadLetterExchanges = queues.compactMap { queue in
+            queue.deadLetterExchange.map { ObjectID(vhost: queue.id.vhost, name: $0) }
+        }
+        let alternateExchanges = routing.exchanges.compactMap { id, exchange -> ObjectID? in
+            guard let name = exchange.alternate, name.exact != id.name.exact else { return nil }
+            return ObjectID(vhost: id.vhost, name: name)
+        }
+        let fallbackExchanges = Set(deadLetterExchanges + alternateExchanges)
         return routing.exchanges.values.filter { !$0.info.name.isEmpty }.flatMap { exchange in
-            [alternate(of: exchange), used.contains(exchange.info.id) ? nil : unbound(exchange), transient(exchange)]
-                .compactMap { $0 }
+            [
+                alternate(of: exchange), fallbackExchanges.contains(exchange.info.id) ? nil : unbound(exchange),
+                transient(exchange),
+            ]
+            .compactMap { $0 }
         }
     }
 
@@ -39,17 +45,17 @@ extension Auditor {
         let isUsed = hasReceived && showsLoss
         let isExempt = info.name.hasPrefix("amq.") || info.internal == true
         guard isUsed || !isExempt else { return nil }
-        let catcher = ObjectID(vhost: info.vhost, name: info.name + ".unrouted")
-        let canCatch = survey.broker.hasPolicies && !info.name.hasPrefix("amq.")
+        let newAlternate = ObjectID(vhost: info.vhost, name: info.name + ".unrouted")
+        let canAddAlternate = survey.broker.hasPolicies && !info.name.hasPrefix("amq.")
         return finding(
             .unboundExchange, isUsed ? .warning : .note, info, behind: [Path.Step(.end, "no queue", isWeak: true)],
             loss: "\(isUsed ? "Clients publish here, and every" : "Until a queue is bound, every") message without "
                 + "mandatory is confirmed and dropped.",
             remedy: "Bind a queue, or add an alternate exchange.",
-            changes: canCatch
-                ? [.declareFanout(catcher)] + addingSafeQueue(named: catcher.name, behind: catcher) + [
+            changes: canAddAlternate
+                ? [.declareFanout(newAlternate)] + addingSafeQueue(named: newAlternate.name, behind: newAlternate) + [
                     policies.adding(
-                        ["alternate-exchange": .string(catcher.name)], to: info.id, among: "exchanges",
+                        ["alternate-exchange": .string(newAlternate.name)], to: info.id, among: "exchanges",
                         whosePolicyIs: info.policy)
                 ] : [])
     }
@@ -58,22 +64,22 @@ extension Auditor {
         let info = exchange.info
         // A policy that matches all exchanges also sets an alternate on the alternate exchange itself and on unused
         // `amq.*` exchanges, so skip those. Also skip a fanout with bindings, which routes every message.
-        guard let name = exchange.alternate, name.exact != info.name.exact,
-            !info.name.hasPrefix("amq.") || !exchange.bindings.isEmpty,
-            exchange.type != "fanout" || exchange.bindings.isEmpty
-        else { return nil }
+        guard let name = exchange.alternate, name.exact != info.name.exact else { return nil }
+        let isUnusedStandardExchange = info.name.hasPrefix("amq.") && exchange.bindings.isEmpty
+        let routesEveryMessage = exchange.type == "fanout" && !exchange.bindings.isEmpty
+        if isUnusedStandardExchange || routesEveryMessage { return nil }
         let id = ObjectID(vhost: info.vhost, name: name)
         let exists = routing.hasExchange(id)
         guard !exists || queues(from: id, key: nil) == [] else { return nil }
         let type = routing.exchanges[id]?.type
         let absence = survey.isLive ? "does not exist" : "is not in the file"
         let reason = exists ? "leads to no queue" : absence
-        let binding = addingSafeQueue(named: name, behind: id, key: type == "topic" ? "#" : "")
+        let queueAndBinding = addingSafeQueue(named: name, behind: id, key: type == "topic" ? "#" : "")
         let changes: [FixStep] =
             if !exists {
-                [.declareFanout(id)] + binding
+                [.declareFanout(id)] + queueAndBinding
             } else if type == "fanout" || type == "topic" {
-                binding
+                queueAndBinding
             } else {
                 []
             }
@@ -88,24 +94,24 @@ extension Auditor {
 
     private func transient(_ exchange: RoutingExchange) -> Finding? {
         guard exchange.info.durable == false else { return nil }
-        let bound = exchange.bindings.filter {
+        let durableBindings = exchange.bindings.filter {
             $0.destinationType == .queue
                 && queuesByID[QueueID(vhost: $0.vhost, name: $0.destination)]?.isDurable == true
         }
-        guard let first = bound.first else { return nil }
+        guard let firstBinding = durableBindings.first else { return nil }
         // A Warren cluster and RabbitMQ 4.3 keep all declarations in a Raft log, so transient exchanges survive a
         // restart. The `durability` drill shows this.
-        let isKept =
+        let survivesRestart =
             survey.broker.product == .warren
             ? nodes.count > 1 : survey.broker.isRabbitMQ4 && survey.broker.isAtLeast(4, 3)
         return finding(
-            .transientExchange, isKept ? .note : .warning, exchange.info,
-            behind: [Path.Step(.queue, first.destination, via: first.routingKey)],
-            loss: isKept
+            .transientExchange, survivesRestart ? .note : .warning, exchange.info,
+            behind: [Path.Step(.queue, firstBinding.destination, via: firstBinding.routingKey)],
+            loss: survivesRestart
                 ? "This broker keeps the transient exchange, but on RabbitMQ 3 a restart removes it with its bindings."
                 : "A restart of the broker removes the exchange with its bindings: messages are dropped until the "
                     + "queues are bound again.",
             remedy: "Recreate the exchange as durable.",
-            queues: Set(bound.map { QueueID(vhost: $0.vhost, name: $0.destination) }).sorted())
+            queues: Set(durableBindings.map { QueueID(vhost: $0.vhost, name: $0.destination) }).sorted())
     }
 }

@@ -14,10 +14,14 @@ extension Auditor {
                 forwarders.links(of: $0.id, policy: policies.definition($0.policy, in: $0.vhost))
             }
         let vhosts = Set(survey.exchanges.map(\.vhost.exact))
-        let audited = (forwarders.shovels + links).filter { forwarder in
-            [forwarder.id, forwarder.destination?.id].contains { $0.map { vhosts.contains($0.vhost.exact) } == true }
+        // Audit a forwarder if it is defined in an audited vhost, or publishes to one.
+        let auditedForwarders = (forwarders.shovels + links).filter { forwarder in
+            let ids = [forwarder.id, forwarder.destination?.id].compactMap { $0 }
+            return ids.contains { vhosts.contains($0.vhost.exact) }
         }
-        let findings = audited.flatMap { [withoutTarget($0), unconfirmed($0), backlog(of: $0)].compactMap { $0 } }
+        let findings = auditedForwarders.flatMap {
+            [withoutTarget($0), unconfirmed($0), backlog(of: $0)].compactMap { $0 }
+        }
         return findings.uniqued(on: \.key)
     }
 

@@ -16,23 +16,23 @@ extension Auditor {
                         + "refuses transient queues that are not exclusive, unless it is configured to permit them.")
             ]
         }
-        var found: [Finding] = []
+        var findings: [Finding] = []
         // Compare byte counts rather than `messages` and `messages_persistent`. RabbitMQ keeps those two in different
         // tables that may be updated at different times, whereas both byte counts are in the same table.
-        if queue.kind == .classic, !collectsLog(queue), let all = queue.info.messageBytes,
-            let kept = queue.info.messageBytesPersistent,
-            all > kept, kept >= 0
+        if queue.kind == .classic, !collectsLog(queue), let totalBytes = queue.info.messageBytes,
+            let persistentBytes = queue.info.messageBytesPersistent,
+            totalBytes > persistentBytes, persistentBytes >= 0
         {
-            found.append(
+            findings.append(
                 finding(
                     .transientMessages, .critical, queue,
                     loss:
-                        "\((all - kept).grouped) of its \(all.counting("byte")) are transient messages: they are lost "
+                        "\((totalBytes - persistentBytes).grouped) of its \(totalBytes.counting("byte")) are transient messages: they are lost "
                         + "when its node restarts.",
                     remedy: "Publish with delivery_mode 2, or use a quorum queue, which stores every message."))
         }
         if queue.info.autoDelete == true {
-            found.append(
+            findings.append(
                 finding(
                     .autoDeleteQueue, .warning, queue,
                     loss: "The queue is durable, but deleted with all its messages when its last consumer leaves.",
@@ -40,7 +40,7 @@ extension Auditor {
         }
         // Skip MQTT queues, because the plugin sets their expiry to end the client's session.
         if let expires = queue.expires, queue.info.mqttClient == nil {
-            found.append(
+            findings.append(
                 finding(
                     .queueExpiry, .note, queue,
                     loss: "After \(expires.asDuration) without a consumer the queue is deleted; its messages are not "
@@ -48,7 +48,7 @@ extension Auditor {
                     remedy: "Remove \(queue.declares("expires") ? "x-expires" : "expires from its policy"), unless the "
                         + "queue is meant to be temporary."))
         }
-        return found
+        return findings
     }
 
     /// Whether the queue receives only the broker's log. Transient messages and limits are not reported for such a
@@ -62,20 +62,20 @@ extension Auditor {
     func limits(of queue: AuditedQueue, deadLettersFrom sources: [AuditedQueue]) -> [Finding] {
         guard queue.deadLetterExchange == nil, !queue.isTemporary, !collectsLog(queue) else { return [] }
         let holdsDeadLetters = !sources.isEmpty
-        var found: [Finding] = []
+        var findings: [Finding] = []
         if queue.dropsHead {
-            let limit = [queue.maxLength?.counting("message"), queue.maxBytes?.counting("byte")].compactMap { $0 }
+            let limits = [queue.maxLength?.counting("message"), queue.maxBytes?.counting("byte")].compactMap { $0 }
             // In a classic queue the argument wins, so no policy can change its overflow behaviour.
             let hasFixedOverflow = queue.kind == .classic && queue.declares("overflow")
             let changes =
                 hasFixedOverflow || deadLetterConflict(of: queue) != nil
                 ? addingDeadLetters(to: queue) : setting(["overflow": "reject-publish"], of: queue)
-            found.append(
+            findings.append(
                 finding(
                     // Dropping by default surprises people, but an explicit `drop-head` is intended, so it is only a
                     // note.
                     .dropHead, queue.overflow == "drop-head" ? .note : .warning, queue,
-                    loss: "Beyond \(limit.joined(separator: " or ")) the oldest messages are dropped, although they "
+                    loss: "Beyond \(limits.joined(separator: " or ")) the oldest messages are dropped, although they "
                         + "were confirmed."
                         + (hasPriorities(queue)
                             ? " If messages have priorities, the most urgent one is dropped first." : ""),
@@ -87,18 +87,18 @@ extension Auditor {
                             ?? "Set overflow to reject-publish, so that publishers get a nack, or add a dead-letter exchange.",
                     changes: holdsDeadLetters ? [] : changes))
         }
-        if let time = queue.messageTTL {
-            found.append(
+        if let ttl = queue.messageTTL {
+            findings.append(
                 finding(
                     .messageExpiry, .note, queue,
-                    loss: time == 0
+                    loss: ttl == 0
                         ? "A message is dropped unless a consumer takes it at once."
-                        : "A message that waits longer than \(time.asDuration) is dropped.",
+                        : "A message that waits longer than \(ttl.asDuration) is dropped.",
                     remedy: deadLetterConflict(of: queue)
                         ?? "Add a dead-letter exchange, unless old messages are worthless.",
                     changes: addingDeadLetters(to: queue)))
         }
-        return found + [deliveryLimit(of: queue, deadLettersFrom: sources)].compactMap { $0 }
+        return findings + [deliveryLimit(of: queue, deadLettersFrom: sources)].compactMap { $0 }
     }
 
     /// Whether a queue has priorities. Since RabbitMQ 4.3, every quorum queue does.
@@ -122,49 +122,52 @@ extension Auditor {
     private func deliveryLimit(of queue: AuditedQueue, deadLettersFrom sources: [AuditedQueue]) -> Finding? {
         guard let limit = queue.deliveryLimit else { return nil }
         let isDefault = !queue.has("delivery-limit")
-        let end =
+        let fate =
             "is dropped when its delivery has failed more than \(limit.counting("time"))"
             + (isDefault ? ", RabbitMQ 4's default." : ".")
         if sources.isEmpty {
             return finding(
-                .deliveryLimit, .warning, queue, loss: "A message \(end)",
+                .deliveryLimit, .warning, queue, loss: "A message \(fate)",
                 remedy: deadLetterConflict(of: queue) ?? "Add a dead-letter exchange.",
                 changes: addingDeadLetters(to: queue))
         }
         // Since RabbitMQ 4.3, a dead letter keeps its delivery count (findings/dead-letter-arrives-over-limit.sh).
         let keepsCount = survey.broker.product == .rabbitMQ && survey.broker.isAtLeast(4, 3)
-        let overLimit = sources.first { keepsCount && ($0.deliveryLimit ?? -1) >= limit }.map {
+        let sourceOverLimit = sources.first { keepsCount && ($0.deliveryLimit ?? -1) >= limit }
+        let overLimitLoss = sourceOverLimit.map {
             "A message that has exceeded the delivery limit of \($0.name) is already over this queue's limit of \(limit). "
                 + "It is dropped as soon as a client puts it back, even one that only browses."
         }
         // This is itself a dead-letter queue, so suggest lifting its limit rather than adding yet another such queue.
         let canLift = survey.broker.product == .warren || survey.broker.isRabbitMQ4
         return finding(
-            .deliveryLimit, isDefault && overLimit == nil ? .note : .warning, queue,
-            loss: overLimit ?? "A dead letter \(end)",
+            .deliveryLimit, isDefault && overLimitLoss == nil ? .note : .warning, queue,
+            loss: overLimitLoss ?? "A dead letter \(fate)",
             remedy: canLift
                 ? "Set its delivery limit to \(liftedDeliveryLimit) (unlimited)." : "Remove its delivery limit.",
             changes: canLift && !queue.declares("delivery-limit")
                 ? setting(["delivery-limit": .integer(liftedDeliveryLimit)], of: queue) : [])
     }
 
-    private func losingPolicy(of queue: AuditedQueue) -> PolicyInfo? {
+    /// The policy that matches the queue and sets a dead-letter exchange, whether or not it is in effect.
+    private func deadLetterPolicy(of queue: AuditedQueue) -> PolicyInfo? {
         deadLetterPolicies.matching(queue.id, PolicySubject(queueType: QueueType(rawValue: queue.kind.rawValue)))
     }
 
     /// For a queue without a dead-letter exchange: why a policy that matches it and sets one does not apply.
     func deadLetterConflict(of queue: AuditedQueue) -> String? {
-        guard let loser = losingPolicy(of: queue),
-            let whole = survey.policies.first(where: { $0.id == loser.id && !$0.isOperator })
+        guard let ignoredPolicy = deadLetterPolicy(of: queue),
+            let completePolicy = survey.policies.first(where: { $0.id == ignoredPolicy.id && !$0.isOperator })
         else { return nil }
-        let start = "The policy \(loser.name) sets a dead-letter exchange, but"
-        let lacking = whole.settings(lackedBy: QueueType(rawValue: queue.kind.rawValue), in: PolicyTable(survey.broker))
-        if !lacking.isEmpty {
+        let opening = "The policy \(ignoredPolicy.name) sets a dead-letter exchange, but"
+        let unsupportedSettings = completePolicy.settings(
+            lackedBy: QueueType(rawValue: queue.kind.rawValue), in: PolicyTable(survey.broker))
+        if !unsupportedSettings.isEmpty {
             return
-                "\(start) a policy with \(lacking.joined(separator: ", ")) does not apply to a \(queue.kind.rawValue) queue. Give the queue a policy without that."
+                "\(opening) a policy with \(unsupportedSettings.joined(separator: ", ")) does not apply to a \(queue.kind.rawValue) queue. Give the queue a policy without that."
         }
         return queue.info.policy.map {
-            "\(start) only one policy applies to a queue, and \($0) wins. Put the settings of both into one policy."
+            "\(opening) only one policy applies to a queue, and \($0) wins. Put the settings of both into one policy."
         }
     }
 
@@ -172,22 +175,23 @@ extension Auditor {
     /// names one, that exchange is used. Otherwise the queue gets its own dead-letter queue, through the default
     /// exchange.
     func addingDeadLetters(to queue: AuditedQueue) -> [FixStep] {
-        if let loser = losingPolicy(of: queue) { return setting(loser.definition, of: queue) }
+        if let ignoredPolicy = deadLetterPolicy(of: queue) { return setting(ignoredPolicy.definition, of: queue) }
         guard !queue.declares("dead-letter-routing-key") else { return [] }
         let target = QueueID(vhost: queue.id.vhost, name: queue.name + ".dead-letters")
         var settings: [String: JSONValue] = [
             "dead-letter-exchange": "", "dead-letter-routing-key": .string(target.name),
         ]
-        settings.merge(atLeastOnce(for: queue) ?? [:]) { $1 }
-        let policy = setting(settings, of: queue)
-        return policy.isEmpty ? [] : addingSafeQueue(target) + policy
+        settings.merge(atLeastOnce(for: queue) ?? [:]) { _, new in new }
+        let policySteps = setting(settings, of: queue)
+        return policySteps.isEmpty ? [] : addingSafeQueue(target) + policySteps
     }
 
     /// The policy settings for at-least-once dead-lettering. Nil if a policy cannot enable it for this queue, or if the
     /// queue now dead-letters its overflow, which the required `reject-publish` would stop.
     func atLeastOnce(for queue: AuditedQueue) -> [String: JSONValue]? {
-        guard queue.kind == .quorum, !queue.dropsHead, queue.wantsAtLeastOnce || !queue.declares("dead-letter-strategy")
-        else { return nil }
+        guard queue.kind == .quorum, !queue.dropsHead else { return nil }
+        let declaresOtherStrategy = !queue.wantsAtLeastOnce && queue.declares("dead-letter-strategy")
+        if declaresOtherStrategy { return nil }
         return ["dead-letter-strategy": "at-least-once", "overflow": "reject-publish"]
     }
 }

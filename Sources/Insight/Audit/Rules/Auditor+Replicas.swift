@@ -7,18 +7,18 @@ extension Auditor {
 
     func replicas(of queue: AuditedQueue) -> [Finding] {
         guard queue.isDurable else { return [] }
-        let members = queue.info.members?.count ?? 0
-        let online = queue.info.online?.count
-        let hasMajority = members == 0 || (online ?? members) * 2 > members
+        let memberCount = queue.info.members?.count ?? 0
+        let onlineCount = queue.info.online?.count
+        let hasMajority = memberCount == 0 || (onlineCount ?? memberCount) * 2 > memberCount
         guard hasMajority, !["down", "crashed", "stopped", "minority"].contains(queue.info.state) else {
             return [down(queue)]
         }
-        return queue.kind == .classic ? mirrors(of: queue) : [self.members(of: queue)].compactMap { $0 }
+        return queue.kind == .classic ? mirrors(of: queue) : [members(of: queue)].compactMap { $0 }
     }
 
     private func down(_ queue: AuditedQueue) -> Finding {
-        let missing = queue.info.members.map { $0.filter { queue.info.online?.contains($0) == false } }
-        let names = (missing ?? [queue.info.node].compactMap { $0 }).joined(separator: ", ")
+        let offlineMembers = queue.info.members.map { $0.filter { queue.info.online?.contains($0) == false } }
+        let names = (offlineMembers ?? [queue.info.node].compactMap { $0 }).joined(separator: ", ")
         return finding(
             .queueDown, .critical, queue,
             loss: queue.kind == .classic
@@ -28,33 +28,36 @@ extension Auditor {
     }
 
     private func members(of queue: AuditedQueue) -> Finding? {
-        let declared = ["x-quorum-initial-group-size", "x-initial-cluster-size"].lazy
+        let declaredSize = ["x-quorum-initial-group-size", "x-initial-cluster-size"].lazy
             .compactMap { queue.info.arguments[$0]?.integerValue }.first
-        guard let count = queue.info.members?.count ?? (survey.isLive ? nil : declared), count > 0 else { return nil }
+        guard let memberCount = queue.info.members?.count ?? (survey.isLive ? nil : declaredSize), memberCount > 0
+        else { return nil }
         let members = queue.info.members ?? []
-        let missing = members.filter { queue.info.online?.contains($0) == false }
+        let offlineMembers = members.filter { queue.info.online?.contains($0) == false }
         let candidateNodes = survey.nodes.filter { $0.running == true && !members.contains($0.name) }
-        let canGrow = queue.kind == .quorum && survey.broker.changesReplicas && missing.isEmpty
-        let membersToAdd = max(0, Self.safeMembers - count)
-        let growing =
+        let canGrow = queue.kind == .quorum && survey.broker.changesReplicas && offlineMembers.isEmpty
+        let membersToAdd = max(0, Self.safeMembers - memberCount)
+        let additions =
             canGrow && candidateNodes.count >= membersToAdd
             ? candidateNodes.prefix(membersToAdd).map { FixStep.addMember(queue.id, node: $0.name) } : []
-        let grow =
+        let growthAdvice =
             "Give it three members on three nodes (rabbitmq-\(queue.kind == .quorum ? "queues add_member" : "streams add_replica"))."
-        if count == 1 {
+        if memberCount == 1 {
             guard nodes.count != 1 else { return nil }
             return finding(
                 .oneMember, .warning, queue,
                 loss: "Its only member is on \(members.first ?? "one node"): its messages are lost if that disk fails.",
-                remedy: grow, changes: growing)
+                remedy: growthAdvice, changes: additions)
         }
-        let online = count - missing.count
+        let onlineCount = memberCount - offlineMembers.count
         // Report the queue only if one more failure would leave it without a majority.
-        guard online - 1 <= count / 2 else { return nil }
+        guard onlineCount - 1 <= memberCount / 2 else { return nil }
         return finding(
             .majorityAtRisk, .warning, queue,
-            loss: "\(online) of \(count) members are up: if one more node fails, the queue stops and confirms nothing.",
-            remedy: missing.isEmpty ? grow : "Start \(missing.joined(separator: ", ")).", changes: growing)
+            loss:
+                "\(onlineCount) of \(memberCount) members are up: if one more node fails, the queue stops and confirms nothing.",
+            remedy: offlineMembers.isEmpty ? growthAdvice : "Start \(offlineMembers.joined(separator: ", ")).",
+            changes: additions)
     }
 
     private func mirrors(of queue: AuditedQueue) -> [Finding] {
@@ -62,9 +65,9 @@ extension Auditor {
         // A file may be imported into a release that has mirrors.
         let mayMirror = survey.broker.mirrorsQueues || !survey.isLive
         let hasPolicy = queue.policy["ha-mode"] != nil && mayMirror
-        var found: [Finding] = []
+        var findings: [Finding] = []
         if mirrors.isEmpty, nodes.count > 1, queue.info.autoDelete != true {
-            found.append(
+            findings.append(
                 finding(
                     .singleCopy, .warning, queue,
                     loss:
@@ -72,8 +75,8 @@ extension Auditor {
                         + "the queue accepts none while that node is down.",
                     remedy: "Convert it to a quorum queue (warren messages convert)."))
         }
-        guard hasPolicy else { return found }
-        found.append(
+        guard hasPolicy else { return findings }
+        findings.append(
             finding(
                 .mirroredQueue, .note, queue,
                 loss: "After an upgrade to RabbitMQ 4 the queue has no mirrors: one disk failure loses its messages.",
@@ -81,9 +84,10 @@ extension Auditor {
         // By default RabbitMQ 3 promotes even an unsynchronised mirror ("Classic Queue Mirroring"), but Warren does
         // not.
         let defaultPromotion = survey.broker.product == .warren ? "when-synced" : "always"
-        let promotesAny = (queue.policy["ha-promote-on-failure"]?.stringValue ?? defaultPromotion) == "always"
-        if promotesAny, queue.policy["ha-sync-mode"] != "automatic", nodes.count != 1 {
-            found.append(
+        let promotesUnsynchronised =
+            (queue.policy["ha-promote-on-failure"]?.stringValue ?? defaultPromotion) == "always"
+        if promotesUnsynchronised, queue.policy["ha-sync-mode"] != "automatic", nodes.count != 1 {
+            findings.append(
                 finding(
                     .mirrorManualSync, .warning, queue,
                     loss:
@@ -92,38 +96,38 @@ extension Auditor {
                     remedy: "Set ha-sync-mode to automatic, or ha-promote-on-failure to when-synced.",
                     changes: setting(["ha-sync-mode": "automatic"], of: queue)))
         }
-        let behind = mirrors.filter { queue.info.synchronisedMirrors?.contains($0) == false }
-        guard !behind.isEmpty else { return found }
-        let hasNoneInSync = behind.count == mirrors.count
+        let unsynchronisedMirrors = mirrors.filter { queue.info.synchronisedMirrors?.contains($0) == false }
+        guard !unsynchronisedMirrors.isEmpty else { return findings }
+        let hasNoneInSync = unsynchronisedMirrors.count == mirrors.count
         let outcome =
             if !hasNoneInSync {
                 "they are lost if the in-sync nodes fail"
-            } else if promotesAny {
+            } else if promotesUnsynchronised {
                 "they are lost if the leader fails"
             } else {
                 "the queue is down if the leader fails"
             }
-        return found + [
+        return findings + [
             finding(
-                .mirrorOutOfSync, hasNoneInSync && promotesAny ? .critical : .warning, queue,
-                loss: "Older messages are missing on \(behind.joined(separator: ", ")): \(outcome).",
+                .mirrorOutOfSync, hasNoneInSync && promotesUnsynchronised ? .critical : .warning, queue,
+                loss: "Older messages are missing on \(unsynchronisedMirrors.joined(separator: ", ")): \(outcome).",
                 remedy: "Synchronise the mirrors (rabbitmqctl sync_queue).", changes: [.synchronise(queue.id)])
         ]
     }
 
     /// A finding if there are at least three quorum queues, and one node leads all of them.
     var leaders: [Finding] {
-        let replicated = queues.filter { $0.kind == .quorum && $0.info.online?.count ?? 0 >= Self.safeMembers }
-        guard replicated.count >= Self.safeMembers, let node = replicated[0].info.leader,
-            replicated.allSatisfy({ $0.info.leader == node })
+        let replicatedQueues = queues.filter { $0.kind == .quorum && $0.info.online?.count ?? 0 >= Self.safeMembers }
+        guard replicatedQueues.count >= Self.safeMembers, let node = replicatedQueues[0].info.leader,
+            replicatedQueues.allSatisfy({ $0.info.leader == node })
         else { return [] }
-        let count = replicated.count.counting("quorum queue")
+        let queueCount = replicatedQueues.count.counting("quorum queue")
         return [
             Finding(
                 rule: .leadersOnOneNode, severity: .note,
-                path: Path([Path.Step(.node, node, isWeak: true), Path.Step(.end, count, via: "leads")]),
+                path: Path([Path.Step(.node, node, isWeak: true), Path.Step(.end, queueCount, via: "leads")]),
                 subject: Finding.Subject(kind: .node, id: ObjectID(vhost: "", name: node)),
-                loss: "If \(node) fails, all \(count) pause at once; unconfirmed messages may be lost.",
+                loss: "If \(node) fails, all \(queueCount) pause at once; unconfirmed messages may be lost.",
                 remedy: "Spread the leaders (rabbitmq-queues rebalance quorum).",
                 changes: survey.broker.spreadsLeaders ? [.spreadLeaders] : [])
         ]

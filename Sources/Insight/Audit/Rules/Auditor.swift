@@ -44,30 +44,32 @@ struct Auditor {
         routing = RoutingTable(
             queues: survey.queues.map(\.id), exchanges: survey.exchanges, bindings: survey.bindings, policies: policies)
         queues = survey.queues.compactMap { AuditedQueue($0, policies, on: survey.broker) }
-        queuesByID = Dictionary(queues.map { ($0.id, $0) }) { $1 }
+        queuesByID = Dictionary(queues.map { ($0.id, $0) }) { _, last in last }
         unaudited = Set(survey.queues.map(\.id)).subtracting(queuesByID.keys)
         consumers = Dictionary(grouping: survey.consumers ?? []) { $0.queue ?? QueueID(vhost: "", name: "") }
         delayingVhosts = Set(survey.exchanges.filter { $0.type == "x-delayed-message" }.map(\.vhost))
         limitedChannels = Set(survey.channels.filter { $0.globalPrefetchCount ?? 0 > 0 }.map(\.name))
-        let named = survey.queues.lazy.flatMap { ($0.members ?? []) + ($0.mirrors ?? []) + [$0.node].compactMap { $0 } }
-        nodes = survey.nodes.isEmpty ? Set(named).sorted() : survey.nodes.map(\.name)
+        let mentionedNodes = survey.queues.lazy.flatMap {
+            ($0.members ?? []) + ($0.mirrors ?? []) + [$0.node].compactMap { $0 }
+        }
+        nodes = survey.nodes.isEmpty ? Set(mentionedNodes).sorted() : survey.nodes.map(\.name)
     }
 
     /// All findings, in no special order.
     var findings: [Finding] {
         let (routes, sources) = deadLetterGraph
-        var own: [QueueID: [Finding]] = [:]
+        var findingsByQueue: [QueueID: [Finding]] = [:]
         for queue in queues {
-            own[queue.id] =
+            findingsByQueue[queue.id] =
                 lifetime(of: queue) + limits(of: queue, deadLettersFrom: sources[queue.id] ?? []) + retries(of: queue)
                 + replicas(of: queue)
         }
-        var all = publishers + exchanges + leaders + forwarding
+        var allFindings = publishers + exchanges + leaders + forwarding
         for queue in queues {
-            all += own[queue.id] ?? []
-            all += deadLetters(of: queue, routes: routes, findings: own) + consuming(of: queue)
+            allFindings += findingsByQueue[queue.id] ?? []
+            allFindings += deadLetters(of: queue, routes: routes, findings: findingsByQueue) + consuming(of: queue)
         }
-        return all
+        return allFindings
     }
 
     /// A finding about a queue. The queue itself is the weak step, unless steps `behind` it are given.
@@ -75,14 +77,14 @@ struct Auditor {
         _ rule: Rule, _ severity: Severity, _ queue: AuditedQueue, behind: [Path.Step]? = nil, loss: String,
         remedy: String, changes: @autoclosure () -> [FixStep] = []
     ) -> Finding {
-        let count = consumers[queue.id]?.count ?? 0
-        let end =
-            survey.consumers == nil ? [] : [Path.Step(.end, count == 0 ? "no consumer" : count.counting("consumer"))]
-        let sources = routing.bindingsToQueue[queue.id] ?? []
-        var via = sources.first?.routingKey ?? ""
-        if sources.count > 1 { via += "\(via.isEmpty ? "" : ", ")\((sources.count - 1).counting("more binding"))" }
+        let consumerCount = consumers[queue.id]?.count ?? 0
+        let consumerStep = Path.Step(.end, consumerCount == 0 ? "no consumer" : consumerCount.counting("consumer"))
+        let end = survey.consumers == nil ? [] : [consumerStep]
+        let bindings = routing.bindingsToQueue[queue.id] ?? []
+        var via = bindings.first?.routingKey ?? ""
+        if bindings.count > 1 { via += "\(via.isEmpty ? "" : ", ")\((bindings.count - 1).counting("more binding"))" }
         let steps = [
-            Path.Step(.exchange, sources.first?.source ?? ""),
+            Path.Step(.exchange, bindings.first?.source ?? ""),
             Path.Step(.queue, queue.name, via: via, isWeak: behind == nil),
         ]
         return Finding(
@@ -111,9 +113,11 @@ struct Auditor {
         case .declareQueue(let id, _):
             return canName(id.vhost, id.name) && !id.name.hasPrefix("amq.") && !unaudited.contains(id)
         case .declareFanout(let id):
-            let existing = routing.exchanges[id]?.info
-            let isEqual = existing.map { $0.type == "fanout" && $0.durable == true && $0.autoDelete != true }
-            return canName(id.vhost, id.name) && !id.name.hasPrefix("amq.") && isEqual != false
+            let existingExchange = routing.exchanges[id]?.info
+            let isEquivalent = existingExchange.map {
+                $0.type == "fanout" && $0.durable == true && $0.autoDelete != true
+            }
+            return canName(id.vhost, id.name) && !id.name.hasPrefix("amq.") && isEquivalent != false
         case .bind(let binding):
             // Bind only to the standard exchange types, because plugin types have their own rules for binding keys.
             let type = routing.exchanges[ObjectID(vhost: binding.vhost, name: binding.source)]?.type ?? "fanout"

@@ -93,10 +93,8 @@ package struct Release: Hashable, Comparable, Sendable, CustomStringConvertible 
 
     /// The fewest supported steps to a later release; empty if there is no such path.
     func steps(to goal: Release) -> [Release] {
-        guard
-            let next = Self.table.last(where: { $0.oldestSource <= self && self < $0.release && $0.release <= goal })?
-                .release
-        else { return [] }
+        let reachableInOneStep = Self.table.filter { $0.oldestSource <= self && self < $0.release }
+        guard let next = reachableInOneStep.last(where: { $0.release <= goal })?.release else { return [] }
         return [next] + next.steps(to: goal)
     }
 }

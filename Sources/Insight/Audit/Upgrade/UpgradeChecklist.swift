@@ -78,16 +78,17 @@ package struct UpgradeChecklist: Sendable {
                     ? "the broker runs \(product), and RabbitMQ cannot be downgraded"
                     : "Warren has no rules for an upgrade from \(product)")
         }
-        let passed = Release.table.filter { from < $0.release && $0.release <= (steps.first ?? from) }
+        // The first step may skip releases, and must meet their demands too.
+        let demands = Release.table.filter { from < $0.release && $0.release <= (steps.first ?? from) }
         let finder = UpgradeFinder(
-            snapshot, rules: Set(passed.flatMap(\.rules)), flags: Set(passed.flatMap(\.flags)), goal: goal)
+            snapshot, rules: Set(demands.flatMap(\.rules)), flags: Set(demands.flatMap(\.flags)), goal: goal)
         let rules: [UpgradeRule] = steps.isEmpty ? [.stableFlag] : UpgradeRule.allCases
         items = rules.flatMap { finder.items(of: $0).sorted { $0.id < $1.id } }
 
-        guard let next = steps.first else { return }
+        guard let nextRelease = steps.first else { return }
         unseen =
-            finder.unseen + passed.flatMap(\.unseen) + [
-                "Check that RabbitMQ \(next) supports your Erlang version and your community plugins."
+            finder.unseen + demands.flatMap(\.unseen) + [
+                "Check that RabbitMQ \(nextRelease) supports your Erlang version and your community plugins."
             ]
         if survey.isLive { unseen.append("Check the clients that are not connected now.") }
     }
@@ -117,12 +118,12 @@ package struct UpgradeChecklist: Sendable {
 
     /// Whether the upgrade will work, in a few words.
     package var verdict: String {
-        let blockers = items.count { $0.rule.impact.severity > .note }
-        let others = items.count == blockers ? "" : ", \((items.count - blockers).grouped) to review"
-        if steps.isEmpty, blockers > 0 {
-            return "\(blockers.counting("feature flag")) to enable before the next upgrade"
+        let blockerCount = items.count { $0.rule.impact.severity > .note }
+        let reviewClause = items.count == blockerCount ? "" : ", \((items.count - blockerCount).grouped) to review"
+        if steps.isEmpty, blockerCount > 0 {
+            return "\(blockerCount.counting("feature flag")) to enable before the next upgrade"
         }
-        if blockers > 0 { return "not ready: \(blockers.grouped) to fix\(others)" }
-        return gaps.isEmpty ? "no blocker found\(others)" : "unknown: the check is incomplete\(others)"
+        if blockerCount > 0 { return "not ready: \(blockerCount.grouped) to fix\(reviewClause)" }
+        return gaps.isEmpty ? "no blocker found\(reviewClause)" : "unknown: the check is incomplete\(reviewClause)"
     }
 }

@@ -48,9 +48,11 @@ struct UpgradeFinder {
         case .requiredFlag, .stableFlag: return flags.filter { $0.rule == rule }
         case .globalQoS: return globalQoS
         case .mirroringPolicy, .mirroringKeys:
-            let isAlone = auditor.nodes.count == 1 && survey.broker.product == .rabbitMQ
-            return rules.contains(.mirroringPolicy) && isAlone == (rule == .mirroringKeys)
-                ? mirroringPolicies(as: rule) : []
+            // Both rules are about the same policies, but a single node still starts with them.
+            let isSingleNode = auditor.nodes.count == 1 && survey.broker.product == .rabbitMQ
+            let applicableRule: UpgradeRule = isSingleNode ? .mirroringKeys : .mirroringPolicy
+            guard rules.contains(.mirroringPolicy), rule == applicableRule else { return [] }
+            return mirroringPolicies(as: rule)
         case .unfinishedConversion: return unfinishedConversions
         case _ where !rules.contains(rule): return []
         case .experimentalKhepri:
@@ -58,11 +60,11 @@ struct UpgradeFinder {
                 item(rule, .flag, $0.name)
             }
         case .oldPatch:
-            let outdated = nodes.filter { node in
+            let outdatedNodes = nodes.filter { node in
                 guard let patch = Int(node.version?.trimmingPrefix("3.11.") ?? "") else { return false }
                 return patch < Self.minPatchOf311
             }
-            return outdated.map { item(rule, .node, $0.name, $0.version ?? "") }
+            return outdatedNodes.map { item(rule, .node, $0.name, $0.version ?? "") }
         case .smallFrameMax:
             return snapshot.connections.compactMap { connection in
                 guard connection.protocol?.contains("0-9") == true, let size = connection.frameMax,
@@ -87,8 +89,8 @@ struct UpgradeFinder {
             }
         case .transientQueue: return queues(rule) { $0.durable == false && $0.exclusive != true }
         case .mirroredQueue:
-            let unfinished = Set(unfinishedConversions.map(\.id))
-            return mirrored.filter { !unfinished.contains($0.id) }.map { queue in
+            let unfinishedIDs = Set(unfinishedConversions.map(\.id))
+            return mirroredQueues.filter { !unfinishedIDs.contains($0.id) }.map { queue in
                 var item = item(rule, queue.info)
                 if let obstacle = obstacle(to: queue) {
                     item.detail = "it cannot be converted: \(obstacle)"
@@ -117,17 +119,19 @@ struct UpgradeFinder {
             let isRequired = requiredFlags.contains(flag.name)
             guard flag.state != "enabled", !flag.isExperimental, isRequired || !isMixed else { return nil }
             var item = item(isRequired ? .requiredFlag : .stableFlag, .flag, flag.name, flag.summary ?? "")
-            item.fix = isMixed || flag.state != "disabled" ? nil : .enableFlag
+            if !isMixed, flag.state == "disabled" { item.fix = .enableFlag }
             return item
         }
     }
 
     private var globalQoS: [Item] {
-        let converted = rules.contains(.mirroredQueue) ? mirrored.flatMap { auditor.consumers[$0.id] ?? [] } : []
-        let feedsConverted = Set(converted.compactMap(\.channelDetails?.name))
+        // Mirrored queues will become quorum queues, from which a channel with global QoS cannot consume.
+        let consumersOfMirroredQueues =
+            rules.contains(.mirroredQueue) ? mirroredQueues.flatMap { auditor.consumers[$0.id] ?? [] } : []
+        let channelsOfMirroredQueues = Set(consumersOfMirroredQueues.compactMap(\.channelDetails?.name))
         let channels = survey.channels.filter { channel in
             guard (channel.globalPrefetchCount ?? 0) > 0 else { return false }
-            return deniesGlobalQoS || feedsConverted.contains(channel.name)
+            return deniesGlobalQoS || channelsOfMirroredQueues.contains(channel.name)
         }
         let clients = channels.map { channel in
             var details = channel.connectionDetails ?? ChannelDetails(name: channel.name)
@@ -139,7 +143,7 @@ struct UpgradeFinder {
 
     /// The mirrored queues that should be converted. Temporary queues are left out because they are not meant to last,
     /// and so are all queues on a single node, where there is no mirror to lose.
-    private var mirrored: [AuditedQueue] {
+    private var mirroredQueues: [AuditedQueue] {
         auditor.nodes.count == 1
             ? []
             : auditor.queues.filter { $0.kind == .classic && $0.policy["ha-mode"] != nil && !$0.isTemporary }
@@ -173,7 +177,7 @@ struct UpgradeFinder {
     /// conversion.
     private func mirroringPolicies(as rule: UpgradeRule) -> [Item] {
         var unconvertedCounts: [PolicyInfo: Int] = [:]
-        for queue in mirrored where obstacle(to: queue) == nil {
+        for queue in mirroredQueues where obstacle(to: queue) == nil {
             for isOperator in [false, true] {
                 guard let policy = auditor.policies.matching(queue.id, .classicQueue, isOperator: isOperator) else {
                     continue
@@ -181,26 +185,30 @@ struct UpgradeFinder {
                 unconvertedCounts[policy, default: 0] += 1
             }
         }
-        let converting = Dictionary(unfinishedConversions.map { ($0.id.vhost.exact, $0.id.name) }) { first, _ in first }
-        let unreadable = Dictionary((survey.leftOut + auditor.policies.leftOut).map { ($0.policy, $0.cause) }) {
+        let unfinishedQueueByVhost = Dictionary(unfinishedConversions.map { ($0.id.vhost.exact, $0.id.name) }) {
+            first, _ in first
+        }
+        let causesByLeftOutPolicy = Dictionary(
+            (survey.leftOut + auditor.policies.leftOut).map { ($0.policy, $0.cause) }
+        ) {
             first, _ in first
         }
         return survey.policies.filter { $0.definition["ha-mode"] != nil }.map { policy in
             var item = item(rule, policy)
-            var stripped = policy
-            stripped.definition = policy.definition.withoutMirroring
+            var policyWithoutMirroring = policy
+            policyWithoutMirroring.definition = policy.definition.withoutMirroring
             if let count = unconvertedCounts[policy] {
                 item.detail = "it still mirrors \(count.counting("queue"))"
                 item.ownRemedy = "First convert its \(count.counting("mirrored queue"))."
-            } else if let queue = converting[policy.vhost.exact] {
+            } else if let queue = unfinishedQueueByVhost[policy.vhost.exact] {
                 item.detail = "a conversion in its vhost is unfinished"
                 item.ownRemedy = "First finish the conversion of \(queue)."
-            } else if let cause = unreadable[policy] {
+            } else if let cause = causesByLeftOutPolicy[policy] {
                 item.detail = "Warren cannot tell which queues it mirrors: \(cause)"
                 item.ownRemedy = "Find and convert its queues before you remove the mirroring keys."
             } else {
-                item.detail = limitToClassicQueues(of: stripped) ?? ""
-                item.fix = survey.isLive ? .replacePolicy(stripped) : nil
+                item.detail = limitToClassicQueues(of: policyWithoutMirroring) ?? ""
+                item.fix = survey.isLive ? .replacePolicy(policyWithoutMirroring) : nil
             }
             return item
         }

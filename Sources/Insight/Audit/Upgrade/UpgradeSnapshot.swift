@@ -56,9 +56,12 @@ package struct UpgradeSnapshot: Sendable {
 
     /// The releases that a checklist can be made for, newest first. If an upgrade is under way, its target comes first.
     package var goals: [Release] {
-        let all = Array(Release.targets.filter { $0 > release }.reversed())
-        let underWay = all.filter { $0 == versions.last.flatMap(Release.init) && survey.broker.product == .rabbitMQ }
-        return all.isEmpty ? [release] : underWay + all.filter { !underWay.contains($0) }
+        let laterReleases = Array(Release.targets.filter { $0 > release }.reversed())
+        guard !laterReleases.isEmpty else { return [release] }
+        guard survey.broker.product == .rabbitMQ, let newestRunning = versions.last.flatMap(Release.init),
+            laterReleases.contains(newestRunning)
+        else { return laterReleases }
+        return [newestRunning] + laterReleases.filter { $0 != newestRunning }
     }
 }
 

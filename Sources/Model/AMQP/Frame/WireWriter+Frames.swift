@@ -11,7 +11,8 @@ extension WireWriter {
         // Write a placeholder for the payload size, and fill it in afterwards.
         write(UInt32(0))
         payload(&self)
-        overwrite(UInt32(truncatingIfNeeded: count - sizeOffset - 4), at: sizeOffset)
+        let payloadSize = count - sizeOffset - MemoryLayout<UInt32>.size
+        overwrite(UInt32(truncatingIfNeeded: payloadSize), at: sizeOffset)
         write(FrameEnd.octet)
     }
 

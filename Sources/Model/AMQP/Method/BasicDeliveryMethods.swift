@@ -100,7 +100,7 @@ public struct BasicGet: MethodPayload, Hashable, Sendable {
 
     /// - Throws: If the arguments are truncated or malformed.
     public init(decoding reader: inout WireReader) throws(WireError) {
-        _ = try reader.readUInt16()
+        _ = try reader.readUInt16()  // A reserved field.
         queue = try reader.readShortString()
         let bits = try reader.readUInt8()
         noAck = bits & 1 != 0
@@ -108,7 +108,7 @@ public struct BasicGet: MethodPayload, Hashable, Sendable {
 
     /// Writes the arguments that follow the method id.
     public func encodeArguments(into writer: inout WireWriter) {
-        writer.write(UInt16(0))
+        writer.write(UInt16(0))  // A reserved field.
         writer.writeShortString(queue)
         writer.write(UInt8(noAck ? 1 : 0))
     }
@@ -171,12 +171,12 @@ public struct BasicGetEmpty: MethodPayload, Hashable, Sendable {
 
     /// - Throws: If the arguments are truncated or malformed.
     public init(decoding reader: inout WireReader) throws(WireError) {
-        _ = try reader.readShortBytes()
+        _ = try reader.readShortBytes()  // A reserved field.
     }
 
     /// Writes the arguments that follow the method id.
     public func encodeArguments(into writer: inout WireWriter) {
-        writer.write(UInt8(0))
+        writer.write(UInt8(0))  // A reserved field.
     }
 }
 
@@ -351,7 +351,7 @@ public struct BasicPublish: MethodPayload, Hashable, Sendable {
 
     /// - Throws: If the arguments are truncated or malformed.
     public init(decoding reader: inout WireReader) throws(WireError) {
-        _ = try reader.readUInt16()
+        _ = try reader.readUInt16()  // A reserved field.
         exchange = try reader.readShortString()
         routingKey = try reader.readShortString()
         let bits = try reader.readUInt8()
@@ -361,7 +361,7 @@ public struct BasicPublish: MethodPayload, Hashable, Sendable {
 
     /// Writes the arguments that follow the method id.
     public func encodeArguments(into writer: inout WireWriter) {
-        writer.write(UInt16(0))
+        writer.write(UInt16(0))  // A reserved field.
         writer.writeShortString(exchange)
         writer.writeShortString(routingKey)
         writer.write(UInt8((mandatory ? 1 : 0) | (immediate ? 2 : 0)))

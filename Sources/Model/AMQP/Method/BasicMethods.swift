@@ -67,7 +67,7 @@ package struct BasicConsume: MethodPayload, Hashable, Sendable {
 
     /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
-        _ = try reader.readUInt16()
+        _ = try reader.readUInt16()  // A reserved field.
         queue = try reader.readShortString()
         consumerTag = try reader.readShortString()
         let bits = try reader.readUInt8()
@@ -79,7 +79,7 @@ package struct BasicConsume: MethodPayload, Hashable, Sendable {
     }
 
     package func encodeArguments(into writer: inout WireWriter) {
-        writer.write(UInt16(0))
+        writer.write(UInt16(0))  // A reserved field.
         writer.writeShortString(queue)
         writer.writeShortString(consumerTag)
         writer.write(UInt8((noLocal ? 1 : 0) | (noAck ? 2 : 0) | (exclusive ? 4 : 0) | (noWait ? 8 : 0)))

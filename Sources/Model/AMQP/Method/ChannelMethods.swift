@@ -6,11 +6,11 @@ package struct ChannelOpen: MethodPayload, Hashable, Sendable {
 
     /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
-        _ = try reader.readShortBytes()
+        _ = try reader.readShortBytes()  // A reserved field.
     }
 
     package func encodeArguments(into writer: inout WireWriter) {
-        writer.write(UInt8(0))
+        writer.write(UInt8(0))  // A reserved field.
     }
 }
 
@@ -22,11 +22,11 @@ package struct ChannelOpenOK: MethodPayload, Hashable, Sendable {
 
     /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
-        _ = try reader.readLongBytes()
+        _ = try reader.readLongBytes()  // A reserved field.
     }
 
     package func encodeArguments(into writer: inout WireWriter) {
-        writer.write(UInt32(0))
+        writer.write(UInt32(0))  // A reserved field.
     }
 }
 

@@ -191,14 +191,14 @@ package struct ConnectionOpen: MethodPayload, Hashable, Sendable {
     /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         virtualHost = try reader.readShortString()
-        _ = try reader.readShortBytes()
-        _ = try reader.readUInt8()
+        _ = try reader.readShortBytes()  // A reserved field.
+        _ = try reader.readUInt8()  // A reserved field.
     }
 
     package func encodeArguments(into writer: inout WireWriter) {
         writer.writeShortString(virtualHost)
-        writer.write(UInt8(0))
-        writer.write(UInt8(0))
+        writer.write(UInt8(0))  // A reserved field.
+        writer.write(UInt8(0))  // A reserved field.
     }
 }
 
@@ -210,11 +210,11 @@ package struct ConnectionOpenOK: MethodPayload, Hashable, Sendable {
 
     /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
-        _ = try reader.readShortBytes()
+        _ = try reader.readShortBytes()  // A reserved field.
     }
 
     package func encodeArguments(into writer: inout WireWriter) {
-        writer.write(UInt8(0))
+        writer.write(UInt8(0))  // A reserved field.
     }
 }
 

@@ -31,7 +31,7 @@ package struct ExchangeDeclare: MethodPayload, Hashable, Sendable {
 
     /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
-        _ = try reader.readUInt16()
+        _ = try reader.readUInt16()  // A reserved field.
         exchange = try reader.readShortString()
         type = try reader.readShortString()
         let bits = try reader.readUInt8()
@@ -44,7 +44,7 @@ package struct ExchangeDeclare: MethodPayload, Hashable, Sendable {
     }
 
     package func encodeArguments(into writer: inout WireWriter) {
-        writer.write(UInt16(0))
+        writer.write(UInt16(0))  // A reserved field.
         writer.writeShortString(exchange)
         writer.writeShortString(type)
         writer.write(
@@ -79,7 +79,7 @@ package struct ExchangeDelete: MethodPayload, Hashable, Sendable {
 
     /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
-        _ = try reader.readUInt16()
+        _ = try reader.readUInt16()  // A reserved field.
         exchange = try reader.readShortString()
         let bits = try reader.readUInt8()
         ifUnused = bits & 1 != 0
@@ -87,7 +87,7 @@ package struct ExchangeDelete: MethodPayload, Hashable, Sendable {
     }
 
     package func encodeArguments(into writer: inout WireWriter) {
-        writer.write(UInt16(0))
+        writer.write(UInt16(0))  // A reserved field.
         writer.writeShortString(exchange)
         writer.write(UInt8((ifUnused ? 1 : 0) | (noWait ? 2 : 0)))
     }
@@ -125,7 +125,7 @@ package struct ExchangeBind: MethodPayload, Hashable, Sendable {
 
     /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
-        _ = try reader.readUInt16()
+        _ = try reader.readUInt16()  // A reserved field.
         destination = try reader.readShortString()
         source = try reader.readShortString()
         routingKey = try reader.readShortString()
@@ -135,7 +135,7 @@ package struct ExchangeBind: MethodPayload, Hashable, Sendable {
     }
 
     package func encodeArguments(into writer: inout WireWriter) {
-        writer.write(UInt16(0))
+        writer.write(UInt16(0))  // A reserved field.
         writer.writeShortString(destination)
         writer.writeShortString(source)
         writer.writeShortString(routingKey)
@@ -176,7 +176,7 @@ package struct ExchangeUnbind: MethodPayload, Hashable, Sendable {
 
     /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
-        _ = try reader.readUInt16()
+        _ = try reader.readUInt16()  // A reserved field.
         destination = try reader.readShortString()
         source = try reader.readShortString()
         routingKey = try reader.readShortString()
@@ -186,7 +186,7 @@ package struct ExchangeUnbind: MethodPayload, Hashable, Sendable {
     }
 
     package func encodeArguments(into writer: inout WireWriter) {
-        writer.write(UInt16(0))
+        writer.write(UInt16(0))  // A reserved field.
         writer.writeShortString(destination)
         writer.writeShortString(source)
         writer.writeShortString(routingKey)

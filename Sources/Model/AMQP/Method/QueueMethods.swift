@@ -29,7 +29,7 @@ package struct QueueDeclare: MethodPayload, Hashable, Sendable {
 
     /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
-        _ = try reader.readUInt16()
+        _ = try reader.readUInt16()  // A reserved field.
         queue = try reader.readShortString()
         let bits = try reader.readUInt8()
         passive = bits & 1 != 0
@@ -41,7 +41,7 @@ package struct QueueDeclare: MethodPayload, Hashable, Sendable {
     }
 
     package func encodeArguments(into writer: inout WireWriter) {
-        writer.write(UInt16(0))
+        writer.write(UInt16(0))  // A reserved field.
         writer.writeShortString(queue)
         writer.write(
             UInt8(
@@ -101,7 +101,7 @@ package struct QueueBind: MethodPayload, Hashable, Sendable {
 
     /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
-        _ = try reader.readUInt16()
+        _ = try reader.readUInt16()  // A reserved field.
         queue = try reader.readShortString()
         exchange = try reader.readShortString()
         routingKey = try reader.readShortString()
@@ -111,7 +111,7 @@ package struct QueueBind: MethodPayload, Hashable, Sendable {
     }
 
     package func encodeArguments(into writer: inout WireWriter) {
-        writer.write(UInt16(0))
+        writer.write(UInt16(0))  // A reserved field.
         writer.writeShortString(queue)
         writer.writeShortString(exchange)
         writer.writeShortString(routingKey)
@@ -141,14 +141,14 @@ package struct QueuePurge: MethodPayload, Hashable, Sendable {
 
     /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
-        _ = try reader.readUInt16()
+        _ = try reader.readUInt16()  // A reserved field.
         queue = try reader.readShortString()
         let bits = try reader.readUInt8()
         noWait = bits & 1 != 0
     }
 
     package func encodeArguments(into writer: inout WireWriter) {
-        writer.write(UInt16(0))
+        writer.write(UInt16(0))  // A reserved field.
         writer.writeShortString(queue)
         writer.write(UInt8(noWait ? 1 : 0))
     }
@@ -194,7 +194,7 @@ package struct QueueDelete: MethodPayload, Hashable, Sendable {
 
     /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
-        _ = try reader.readUInt16()
+        _ = try reader.readUInt16()  // A reserved field.
         queue = try reader.readShortString()
         let bits = try reader.readUInt8()
         ifUnused = bits & 1 != 0
@@ -203,7 +203,7 @@ package struct QueueDelete: MethodPayload, Hashable, Sendable {
     }
 
     package func encodeArguments(into writer: inout WireWriter) {
-        writer.write(UInt16(0))
+        writer.write(UInt16(0))  // A reserved field.
         writer.writeShortString(queue)
         writer.write(UInt8((ifUnused ? 1 : 0) | (ifEmpty ? 2 : 0) | (noWait ? 4 : 0)))
     }
@@ -248,7 +248,7 @@ package struct QueueUnbind: MethodPayload, Hashable, Sendable {
 
     /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
-        _ = try reader.readUInt16()
+        _ = try reader.readUInt16()  // A reserved field.
         queue = try reader.readShortString()
         exchange = try reader.readShortString()
         routingKey = try reader.readShortString()
@@ -256,7 +256,7 @@ package struct QueueUnbind: MethodPayload, Hashable, Sendable {
     }
 
     package func encodeArguments(into writer: inout WireWriter) {
-        writer.write(UInt16(0))
+        writer.write(UInt16(0))  // A reserved field.
         writer.writeShortString(queue)
         writer.writeShortString(exchange)
         writer.writeShortString(routingKey)

@@ -7,6 +7,7 @@ public enum CopyHeader: String, Sendable {
 
     /// Recognises a header by its name. Returns nil for any other header.
     public init?(name: UnsafeRawBufferPointer) {
+        // Avoid creating a string for a name that is longer than "BCC".
         guard name.count <= 3 else { return nil }
         self.init(rawValue: String(decoding: name, as: UTF8.self))
     }

@@ -77,16 +77,16 @@ public struct BasicProperties: Hashable, Sendable {
     /// Writes property flags and properties.
     public func encode(into writer: inout WireWriter) {
         var flags: PropertyFlags = []
-        let offset = writer.count
+        let flagsOffset = writer.count
         // Write a placeholder for the flags, and fill it in at the end.
         writer.write(UInt16(0))
-        func note(_ flag: PropertyFlags, _ text: String?, _ writer: inout WireWriter) {
+        func writeIfPresent(_ flag: PropertyFlags, _ text: String?, _ writer: inout WireWriter) {
             guard let text else { return }
             flags.insert(flag)
             writer.writeShortString(text)
         }
-        note(.contentType, contentType, &writer)
-        note(.contentEncoding, contentEncoding, &writer)
+        writeIfPresent(.contentType, contentType, &writer)
+        writeIfPresent(.contentEncoding, contentEncoding, &writer)
         if let headers {
             flags.insert(.headers)
             writer.write(headers)
@@ -99,19 +99,19 @@ public struct BasicProperties: Hashable, Sendable {
             flags.insert(.priority)
             writer.write(priority)
         }
-        note(.correlationID, correlationID, &writer)
-        note(.replyTo, replyTo, &writer)
-        note(.expiration, expiration, &writer)
-        note(.messageID, messageID, &writer)
+        writeIfPresent(.correlationID, correlationID, &writer)
+        writeIfPresent(.replyTo, replyTo, &writer)
+        writeIfPresent(.expiration, expiration, &writer)
+        writeIfPresent(.messageID, messageID, &writer)
         if let timestamp {
             flags.insert(.timestamp)
             writer.write(timestamp)
         }
-        note(.type, type, &writer)
-        note(.userID, userID, &writer)
-        note(.appID, appID, &writer)
-        note(.clusterID, clusterID, &writer)
-        writer.overwrite(flags.rawValue, at: offset)
+        writeIfPresent(.type, type, &writer)
+        writeIfPresent(.userID, userID, &writer)
+        writeIfPresent(.appID, appID, &writer)
+        writeIfPresent(.clusterID, clusterID, &writer)
+        writer.overwrite(flags.rawValue, at: flagsOffset)
     }
 }
 

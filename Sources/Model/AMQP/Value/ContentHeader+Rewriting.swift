@@ -16,7 +16,7 @@ extension ContentHeader {
     /// becomes empty is left out.
     /// - Throws: If the payload is not a content header.
     public static func rewriteProperties(
-        of payload: UnsafeRawBufferPointer, into writer: inout WireWriter, adding added: FieldTable = FieldTable(),
+        of payload: UnsafeRawBufferPointer, into writer: inout WireWriter, adding newHeaders: FieldTable = FieldTable(),
         _ change: (_ name: UnsafeRawBufferPointer) -> HeaderChange
     ) throws(WireError) {
         let scan = try ContentHeaderScan(payload: payload)
@@ -25,11 +25,11 @@ extension ContentHeader {
         _ = try reader.readBytes(12)
         var flags = PropertyFlags(rawValue: try reader.readUInt16())
         // If there are no headers to change or add, copy the properties unchanged.
-        guard scan.headers?.isEmpty == false || !added.isEmpty else {
+        guard scan.headers?.isEmpty == false || !newHeaders.isEmpty else {
             writer.write(flags.rawValue)
             return writer.write(reader.readRest())
         }
-        let start = writer.count
+        let flagsOffset = writer.count
         flags.insert(.headers)
         writer.write(flags.rawValue)
         if flags.contains(.contentType) { writer.writeShortBytes(try reader.readShortBytes()) }
@@ -39,14 +39,15 @@ extension ContentHeader {
         let lengthOffset = writer.count
         writer.write(UInt32(0))
         if let headers = scan.headers { try rewrite(headers, into: &writer, change) }
-        added.encodePairs(into: &writer)
-        if writer.count == lengthOffset + 4 {
+        newHeaders.encodePairs(into: &writer)
+        let tableSize = writer.count - lengthOffset - MemoryLayout<UInt32>.size
+        if tableSize == 0 {
             // No header remains, so remove the table's length field and clear its flag.
             flags.remove(.headers)
             writer.truncate(to: lengthOffset)
-            writer.overwrite(flags.rawValue, at: start)
+            writer.overwrite(flags.rawValue, at: flagsOffset)
         } else {
-            writer.overwrite(UInt32(writer.count - lengthOffset - 4), at: lengthOffset)
+            writer.overwrite(UInt32(tableSize), at: lengthOffset)
         }
         writer.write(reader.readRest())
     }
@@ -64,7 +65,7 @@ extension ContentHeader {
             switch change(name) {
             case .keep: writer.writeShortBytes(name)
             case .drop: continue
-            case .rename(let other): writer.writeShortString(other)
+            case .rename(let newName): writer.writeShortString(newName)
             }
             writer.write(value)
         }

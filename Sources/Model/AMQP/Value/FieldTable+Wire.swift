@@ -46,6 +46,7 @@ extension WireWriter {
         let offset = count
         write(UInt32(0))
         content(&self)
-        overwrite(UInt32(truncatingIfNeeded: count - offset - 4), at: offset)
+        let contentSize = count - offset - MemoryLayout<UInt32>.size
+        overwrite(UInt32(truncatingIfNeeded: contentSize), at: offset)
     }
 }

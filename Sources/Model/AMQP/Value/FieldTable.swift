@@ -54,10 +54,11 @@ public struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
 
     /// Sorts the pairs by name, as RabbitMQ does with a message's headers after it has modified them.
     public mutating func sort() {
+        // Pairs with the same name keep their order.
         let order = pairs.indices.sorted { left, right in
-            let name = pairs[left].name.utf8
-            let other = pairs[right].name.utf8
-            return name.elementsEqual(other) ? left < right : name.lexicographicallyPrecedes(other)
+            let leftName = pairs[left].name.utf8
+            let rightName = pairs[right].name.utf8
+            return leftName.elementsEqual(rightName) ? left < right : leftName.lexicographicallyPrecedes(rightName)
         }
         pairs = order.map { pairs[$0] }
     }

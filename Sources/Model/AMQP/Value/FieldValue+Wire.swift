@@ -31,58 +31,58 @@ extension FieldValue {
     }
 
     func encode(into writer: inout WireWriter) {
-        func letter(_ letter: Unicode.Scalar) { writer.write(UInt8(ascii: letter)) }
+        func writeType(_ letter: Unicode.Scalar) { writer.write(UInt8(ascii: letter)) }
         switch self {
         case .boolean(let value):
-            letter("t")
+            writeType("t")
             writer.write(UInt8(value ? 1 : 0))
         case .int8(let value):
-            letter("b")
+            writeType("b")
             writer.write(UInt8(bitPattern: value))
         case .uint8(let value):
-            letter("B")
+            writeType("B")
             writer.write(value)
         case .int16(let value):
-            letter("s")
+            writeType("s")
             writer.write(UInt16(bitPattern: value))
         case .uint16(let value):
-            letter("u")
+            writeType("u")
             writer.write(value)
         case .int32(let value):
-            letter("I")
+            writeType("I")
             writer.write(UInt32(bitPattern: value))
         case .uint32(let value):
-            letter("i")
+            writeType("i")
             writer.write(value)
         case .int64(let value):
-            letter("l")
+            writeType("l")
             writer.write(UInt64(bitPattern: value))
         case .float(let value):
-            letter("f")
+            writeType("f")
             writer.write(value.bitPattern)
         case .double(let value):
-            letter("d")
+            writeType("d")
             writer.write(value.bitPattern)
         case .decimal(let scale, let value):
-            letter("D")
+            writeType("D")
             writer.write(scale)
             writer.write(value)
         case .bytes(let bytes):
-            letter("S")
+            writeType("S")
             writer.write(long: bytes)
         case .binary(let bytes):
-            letter("x")
+            writeType("x")
             writer.write(long: bytes)
         case .timestamp(let seconds):
-            letter("T")
+            writeType("T")
             writer.write(seconds)
         case .void:
-            letter("V")
+            writeType("V")
         case .table(let table):
-            letter("F")
+            writeType("F")
             writer.write(table)
         case .array(let values):
-            letter("A")
+            writeType("A")
             writer.writeSized { writer in
                 for value in values { value.encode(into: &writer) }
             }

@@ -56,10 +56,10 @@ public struct WireWriter: ~Copyable {
     mutating func grow(_ extra: Int) { replace(capacity: max(capacity * 2, count + extra)) }
 
     private mutating func replace(capacity newCapacity: Int) {
-        let fresh = UnsafeMutableRawPointer.allocate(byteCount: newCapacity, alignment: 16)
-        fresh.copyMemory(from: base, byteCount: count)
+        let newBase = UnsafeMutableRawPointer.allocate(byteCount: newCapacity, alignment: 16)
+        newBase.copyMemory(from: base, byteCount: count)
         base.deallocate()
-        base = fresh
+        base = newBase
         capacity = newCapacity
     }
 

@@ -5,8 +5,8 @@ package func concurrently<First: Sendable, Second: Sendable>(
     and second: @escaping @Sendable () async throws(EndpointError) -> Second
 ) async throws(EndpointError) -> (First, Second) {
     // `async let` erases the type of an error, so the error is returned in a `Result`.
-    async let later: Result<Second, EndpointError> = {
+    async let secondResult: Result<Second, EndpointError> = {
         do throws(EndpointError) { return .success(try await second()) } catch { return .failure(error) }
     }()
-    return (try await first(), try await later.get())
+    return (try await first(), try await secondResult.get())
 }

@@ -47,10 +47,10 @@ extension Configuring {
     /// Converts the parameter to ``Setting`` values and stores them. Removes the settings that were in the parameter's
     /// old value but are not in the new one.
     package func setRuntimeParameter(_ parameter: ParameterInfo, vhost: String) async throws(EndpointError) {
-        let new = try parameter.settings(in: vhost)
-        let old = try await settingIDs(component: parameter.component, ObjectID(vhost: vhost, name: parameter.name))
-        try await set(new)
-        try await clear(old.filter { !new.map(\.id).contains($0) })
+        let newSettings = try parameter.settings(in: vhost)
+        let oldIDs = try await settingIDs(component: parameter.component, ObjectID(vhost: vhost, name: parameter.name))
+        try await set(newSettings)
+        try await clear(oldIDs.filter { !newSettings.map(\.id).contains($0) })
     }
 
     /// Removes the settings that the parameter stands for.

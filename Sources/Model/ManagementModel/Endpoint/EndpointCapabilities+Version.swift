@@ -6,7 +6,9 @@ extension EndpointCapabilities {
     /// Whether the broker's version is `major.minor` or later. An unknown version counts as 0.0.
     package func isAtLeast(_ major: Int, _ minor: Int) -> Bool {
         let parts = version.split(separator: ".").prefix(2).map { Int($0) ?? 0 }
-        return (parts.first ?? 0, parts.count > 1 ? parts[1] : 0) >= (major, minor)
+        let brokerMajor = parts.first ?? 0
+        let brokerMinor = parts.count > 1 ? parts[1] : 0
+        return (brokerMajor, brokerMinor) >= (major, minor)
     }
 
     /// Whether the broker is RabbitMQ 4.0 or later.

@@ -130,7 +130,8 @@ extension UnreachableReason {
 extension Duration {
     /// Seconds with at most one decimal, such as "5" or "0.5".
     fileprivate var secondsText: String {
-        let tenths = components.attoseconds / 100_000_000_000_000_000
+        let attosecondsPerTenth: Int64 = 100_000_000_000_000_000
+        let tenths = components.attoseconds / attosecondsPerTenth
         return tenths == 0 ? "\(components.seconds)" : "\(components.seconds).\(tenths)"
     }
 }

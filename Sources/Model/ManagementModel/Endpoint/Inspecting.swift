@@ -131,8 +131,7 @@ extension Inspecting {
             withStatistics: withStatistics)
         while true {
             let page = try await queues(request)
-            let found = page.items.first { $0.id == id }
-            if let found { return found }
+            if let queue = page.items.first(where: { $0.id == id }) { return queue }
             let hasNextPage =
                 page.page == request.page && !page.items.isEmpty && request.page * request.pageSize < page.filteredCount
             guard hasNextPage else { throw .notFound("queue '\(id.name)' in vhost '\(id.vhost)'") }
@@ -167,14 +166,14 @@ extension Inspecting {
     private func everyPage<Item>(
         in vhost: String?, _ list: (ListRequest) async throws(EndpointError) -> Page<Item>
     ) async throws(EndpointError) -> [Item] {
-        var found: [Item] = []
+        var items: [Item] = []
         var request = ListRequest(vhost: vhost)
         while true {
             let page = try await list(request)
             // If the list has shrunk so that this page no longer exists, the endpoint returns a different page.
-            guard page.page == request.page else { return found }
-            found += page.items
-            if page.items.isEmpty || found.count >= page.filteredCount { return found }
+            guard page.page == request.page else { return items }
+            items += page.items
+            if page.items.isEmpty || items.count >= page.filteredCount { return items }
             request.page += 1
         }
     }

@@ -25,9 +25,11 @@ package struct ListRequest: Hashable, Sendable {
     package func page<Item>(
         of items: [Item], name: (Item) -> String, vhost vhostOf: (Item) -> String?
     ) -> Page<Item> {
-        let inVhost = vhost.map { wanted in items.filter { vhostOf($0).exact == wanted.exact } } ?? items
-        let wanted = nameFilter.lowercased()
-        let matching = wanted.isEmpty ? inVhost : inVhost.filter { name($0).lowercased().contains(wanted) }
-        return Page(slicing: matching, page: page, pageSize: pageSize, totalCount: inVhost.count)
+        let itemsInVhost = vhost.map { vhost in items.filter { vhostOf($0).exact == vhost.exact } } ?? items
+        let lowercaseFilter = nameFilter.lowercased()
+        let matchingItems =
+            lowercaseFilter.isEmpty
+            ? itemsInVhost : itemsInVhost.filter { name($0).lowercased().contains(lowercaseFilter) }
+        return Page(slicing: matchingItems, page: page, pageSize: pageSize, totalCount: itemsInVhost.count)
     }
 }

@@ -32,7 +32,8 @@
         case (nil, nil): nil
         case (_?, nil): true
         case (nil, _?): false
-        case (let left?, let right?): left == right ? nil : (left < right) != descending
+        case (let left?, let right?) where left == right: nil
+        case (let left?, let right?): descending ? !(left < right) : left < right
         }
     }
 }

@@ -9,7 +9,10 @@ extension JSONValue {
         case .string(let text):
             let isPrintable = text.unicodeScalars.allSatisfy { $0.value >= 0x20 && $0.value != 0x7F }
             guard isPrintable else { return "<<" + text.utf8.map { "\($0)" }.joined(separator: ",") + ">>" }
-            let escaped = text.reduce(into: "") { $0 += $1 == "\"" || $1 == "\\" ? "\\\($1)" : "\($1)" }
+            let escaped = text.reduce(into: "") { result, character in
+                let needsEscape = character == "\"" || character == "\\"
+                result += needsEscape ? "\\\(character)" : "\(character)"
+            }
             return text.isEmpty ? "<<>>" : "<<\"\(escaped)\">>"
         case .array(let values): return "[" + values.map(\.erlangTerm).joined(separator: ",") + "]"
         case .object(let fields):

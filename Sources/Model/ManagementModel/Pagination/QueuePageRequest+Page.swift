@@ -6,28 +6,28 @@ extension QueuePageRequest {
     /// - Throws: ``EndpointError/refused(_:reason:)`` if the expression is invalid, or if matching exceeds its limit on
     ///   the number of steps.
     package func page(of queues: [QueueInfo]) throws(EndpointError) -> Page<QueueInfo> {
-        let chosen = try positions(among: queues.map { QueueSortKey($0, by: sort) })
-        return chosen.replacingItems(by: chosen.items.map { queues[$0] })
+        let positionsOnPage = try positions(among: queues.map { QueueSortKey($0, by: sort) })
+        return positionsOnPage.replacingItems(by: positionsOnPage.items.map { queues[$0] })
     }
 
     /// Like ``page(of:)``, but returns positions in a list of keys. O(n + pageSize log pageSize) on average.
     package func positions(among keys: [QueueSortKey]) throws(EndpointError) -> Page<Int> {
-        let inVhost = keys.indices.filter { vhost == nil || keys[$0].id.vhost.exact == vhost.exact }
-        var matching = try filtered(inVhost) { keys[$0].id.name }
+        let positionsInVhost = keys.indices.filter { vhost == nil || keys[$0].id.vhost.exact == vhost.exact }
+        var matchingPositions = try filtered(positionsInVhost) { keys[$0].id.name }
         if sort != nil {
-            let wanted = Page<Int>.range(of: page, pageSize: pageSize, among: matching.count)
-            matching.sort(only: wanted) { keys[$0].isBefore(keys[$1], descending: descending) }
+            let pageRange = Page<Int>.range(of: page, pageSize: pageSize, among: matchingPositions.count)
+            matchingPositions.sort(only: pageRange) { keys[$0].isBefore(keys[$1], descending: descending) }
         } else if descending {
-            matching.reverse()
+            matchingPositions.reverse()
         }
-        return Page(slicing: matching, page: page, pageSize: pageSize, totalCount: inVhost.count)
+        return Page(slicing: matchingPositions, page: page, pageSize: pageSize, totalCount: positionsInVhost.count)
     }
 
     private func filtered(_ positions: [Int], name: (Int) -> String) throws(EndpointError) -> [Int] {
         if nameFilter.isEmpty { return positions }
         guard usesRegex else {
-            let wanted = nameFilter.lowercased()
-            return positions.filter { name($0).lowercased().contains(wanted) }
+            let lowercaseFilter = nameFilter.lowercased()
+            return positions.filter { name($0).lowercased().contains(lowercaseFilter) }
         }
         return try NameExpression(nameFilter, matchesBytes: matchesBytes).filter(positions, name: name)
     }
@@ -39,17 +39,17 @@ extension [Int] {
     /// Partitioning stops when the part that is left to sort is at most this many times the wanted range.
     private static var sortedPartFactor: Int { 4 }
 
-    /// Sorts just enough that the positions in `wanted` hold the same elements as after a full sort (quickselect).
-    fileprivate mutating func sort(only wanted: Range<Int>, by isBefore: (Int, Int) -> Bool) {
-        guard !wanted.isEmpty else { return }
+    /// Sorts just enough that the positions in `range` hold the same elements as after a full sort (quickselect).
+    fileprivate mutating func sort(only range: Range<Int>, by isBefore: (Int, Int) -> Bool) {
+        guard !range.isEmpty else { return }
         var part = indices
-        for _ in 0..<Self.maxPartitionRounds where part.count > Self.sortedPartFactor * wanted.count {
+        for _ in 0..<Self.maxPartitionRounds where part.count > Self.sortedPartFactor * range.count {
             let pivot = self[.random(in: part)]
-            let split = self[part].partition { !isBefore($0, pivot) }
-            if split <= wanted.lowerBound {
-                part = split..<part.upperBound
-            } else if split >= wanted.upperBound {
-                part = part.lowerBound..<split
+            let splitIndex = self[part].partition { !isBefore($0, pivot) }
+            if splitIndex <= range.lowerBound {
+                part = splitIndex..<part.upperBound
+            } else if splitIndex >= range.upperBound {
+                part = part.lowerBound..<splitIndex
             }
         }
         self[part].sort(by: isBefore)

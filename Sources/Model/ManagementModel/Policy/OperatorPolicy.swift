@@ -13,7 +13,9 @@ package enum OperatorPolicy {
     }
 
     static func merge(_ limits: [String: JSONValue], into own: [String: JSONValue]) -> [String: JSONValue] {
-        let winning = limits.filter { overrides($0.key, own: own[$0.key]?.integerValue, with: $0.value.integerValue) }
-        return own.merging(winning) { $1 }
+        let overridingLimits = limits.filter {
+            overrides($0.key, own: own[$0.key]?.integerValue, with: $0.value.integerValue)
+        }
+        return own.merging(overridingLimits) { _, limit in limit }
     }
 }

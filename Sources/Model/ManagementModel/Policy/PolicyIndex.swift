@@ -24,13 +24,16 @@ package final class PolicyIndex {
     /// Creates an index of a list that has both policies and operator policies.
     package init(_ policies: [PolicyInfo], on broker: EndpointCapabilities) {
         ordinary = Dictionary(grouping: policies.filter { !$0.isOperator }, by: \.vhost.exact)
-        byName = Dictionary(policies.filter { !$0.isOperator }.map { ($0.id, $0) }) { $1 }
+        byName = Dictionary(policies.filter { !$0.isOperator }.map { ($0.id, $0) }) { _, last in last }
         topPriority = ordinary.mapValues { $0.map(\.priority).max() ?? 0 }
-        let empty = PolicyRanking<PolicyInfo>(PolicyTable(broker), skipsByPrefix: true)
+        let emptyRanking = PolicyRanking<PolicyInfo>(PolicyTable(broker), skipsByPrefix: true)
         // Insert the highest priority first, so that each insertion is a cheap append to the ranking.
-        for policy in policies.sorted(by: { ($1.priority, $0.name) < ($0.priority, $1.name) }) {
+        let highestFirst = policies.sorted {
+            $0.priority == $1.priority ? $0.name < $1.name : $0.priority > $1.priority
+        }
+        for policy in highestFirst {
             let group = Group(vhost: policy.vhost, isOperator: policy.isOperator)
-            guard let error = rankings[group, default: empty].insert(policy, as: policy) else { continue }
+            guard let error = rankings[group, default: emptyRanking].insert(policy, as: policy) else { continue }
             leaveOut(policy, "the pattern '\(policy.pattern)' cannot be read: \(error)")
         }
     }
@@ -63,9 +66,12 @@ package final class PolicyIndex {
     package func strictestDefinition(of queue: QueueInfo) -> [String: JSONValue] {
         let knownSettings = definition(of: queue)
         guard queue.effectivePolicyDefinition == nil else { return knownSettings }
-        return leftOut.map(\.policy)
-            .filter { $0.isOperator && $0.vhost.exact == queue.vhost.exact && $0.targets(queue.type ?? .classic) }
-            .reduce(knownSettings) { OperatorPolicy.merge($1.definition, into: $0) }
+        let possibleOperatorPolicies = leftOut.map(\.policy).filter {
+            $0.isOperator && $0.vhost.exact == queue.vhost.exact && $0.targets(queue.type ?? .classic)
+        }
+        return possibleOperatorPolicies.reduce(knownSettings) { settings, policy in
+            OperatorPolicy.merge(policy.definition, into: settings)
+        }
     }
 
     /// The policy that a broker with these policies would choose for a queue, and the settings that would then apply.
@@ -80,7 +86,7 @@ package final class PolicyIndex {
     }
 
     private func definition(of queue: QueueInfo, whosePolicyIs policy: String?) -> [String: JSONValue] {
-        let limiting = matching(queue.id, PolicySubject(queueType: queue.type), isOperator: true)
-        return OperatorPolicy.merge(limiting?.definition ?? [:], into: definition(policy, in: queue.vhost))
+        let operatorPolicy = matching(queue.id, PolicySubject(queueType: queue.type), isOperator: true)
+        return OperatorPolicy.merge(operatorPolicy?.definition ?? [:], into: definition(policy, in: queue.vhost))
     }
 }

@@ -63,7 +63,8 @@ package struct PolicyRanking<Value> {
                 guard let type = subject.queueType else { return true }
                 return policy.settings(lackedBy: type, in: table).isEmpty
             })
-        entries.insert(entry, at: entries.lastIndex { $0.rank <= entry.rank }.map { $0 + 1 } ?? 0)
+        let predecessorIndex = entries.lastIndex { $0.rank <= entry.rank }
+        entries.insert(entry, at: predecessorIndex.map { $0 + 1 } ?? 0)
         guard case .failure(let error) = entry.pattern else { return nil }
         return error
     }

@@ -43,12 +43,15 @@ package struct QueueRules: Hashable, Sendable {
     /// Where the effective value of a setting comes from; nil if the queue does not have the setting.
     package func source(of setting: String) -> Source? {
         guard let policyValue = policy[setting] else { return arguments["x-" + setting] == nil ? nil : .argument }
-        guard let declared = arguments["x-" + setting] else { return .policy }
+        guard let argumentValue = arguments["x-" + setting] else { return .policy }
         // This is the one setting for which the policy always wins over the argument (RabbitMQ, `rabbit_quorum_queue`).
         if setting == "overflow", type == .quorum { return .policy }
-        guard Self.limits.contains(setting), let cap = policyValue.integerValue, cap >= 0 else { return .argument }
+        guard Self.limits.contains(setting), let policyLimit = policyValue.integerValue, policyLimit >= 0 else {
+            return .argument
+        }
         // A negative number means no limit.
-        return declared.integerValue.map { (0...cap).contains($0) } == true ? .argument : .policy
+        let isWithinPolicyLimit = argumentValue.integerValue.map { (0...policyLimit).contains($0) } == true
+        return isWithinPolicyLimit ? .argument : .policy
     }
 
     /// The effective value of a setting.

@@ -17,8 +17,8 @@ package struct ClientIdentity: Hashable, Sendable {
     /// Identifies the client of a channel. Returns nil if the broker does not know the channel's connection yet.
     package init?(_ channel: ChannelDetails?, among connections: [ConnectionInfo]) {
         guard let channel, let connection = channel.connectionName ?? channel.name else { return nil }
-        if let listed = connections.first(where: { $0.name == connection }) {
-            self.init(listed)
+        if let listedConnection = connections.first(where: { $0.name == connection }) {
+            self.init(listedConnection)
         } else {
             self.init(connection, of: channel)
         }

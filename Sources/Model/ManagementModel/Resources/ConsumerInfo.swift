@@ -58,10 +58,10 @@ extension ConsumerInfo {
     /// needed because RabbitMQ 4.3 can keep listing a replaced consumer as the single active consumer.
     package func corrected(activeTag: String?) -> ConsumerInfo {
         guard isSingleActive, let activeTag, activeTag != consumerTag else { return self }
-        var waiting = self
-        waiting.active = false
-        waiting.activityStatus = "waiting"
-        return waiting
+        var consumer = self
+        consumer.active = false
+        consumer.activityStatus = "waiting"
+        return consumer
     }
 }
 

@@ -110,14 +110,19 @@ package struct NodeInfo: Hashable, Sendable, Codable {
         partitions = container.lenient(.partitions) ?? []
         beingDrained = container.lenient(.beingDrained)
         version = container.text(.version)
-        let others = try decoder.container(keyedBy: FieldName.self)
-        let links: [Link]? = others.lenient(FieldName("cluster_links"))
-        peerTraffic = links.map {
-            Dictionary($0.compactMap { link in link.stats.received.map { (link.name, $0.rate ?? 0 > 0) } }) { $1 }
+        let otherFields = try decoder.container(keyedBy: FieldName.self)
+        let links: [Link]? = otherFields.lenient(FieldName("cluster_links"))
+        peerTraffic = links.map { links in
+            var hasTrafficByPeer: [String: Bool] = [:]
+            for link in links {
+                guard let received = link.stats.received else { continue }
+                hasTrafficByPeer[link.name] = (received.rate ?? 0) > 0
+            }
+            return hasTrafficByPeer
         }
         // RabbitMQ 3 reports its version only in the list of Erlang applications.
         guard version == nil else { return }
-        let applications: [Application]? = others.lenient(FieldName("applications"))
+        let applications: [Application]? = otherFields.lenient(FieldName("applications"))
         version = applications?.first { $0.name == "rabbit" }?.version
     }
 }

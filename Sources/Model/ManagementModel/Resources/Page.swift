@@ -87,11 +87,11 @@ extension Page: Decodable where Item: Decodable {
         func count(_ key: PageKeys, least: Int) -> Int? {
             container.count(key).map { min(max($0, least), maxDecodedCount) }
         }
-        let filtered = count(.filteredCount, least: 0) ?? items.count
+        let matchingCount = count(.filteredCount, least: 0) ?? items.count
         self.init(
             items: items, page: count(.page, least: 1) ?? 1, pageSize: count(.pageSize, least: 1) ?? items.count,
-            filteredCount: filtered, totalCount: count(.totalCount, least: 0) ?? filtered)
-        if let given = count(.pageCount, least: 1) { pageCount = given }
+            filteredCount: matchingCount, totalCount: count(.totalCount, least: 0) ?? matchingCount)
+        if let reportedPageCount = count(.pageCount, least: 1) { pageCount = reportedPageCount }
     }
 }
 

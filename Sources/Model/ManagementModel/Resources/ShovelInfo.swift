@@ -74,17 +74,19 @@ package struct ShovelInfo: Hashable, Sendable, Codable {
     /// from the parameter. A parameter without a report becomes a shovel without a state. Every node runs its own
     /// static shovels. If several nodes report the same dynamic shovel, the report with the state "running" wins.
     package static func list(reports: [ShovelInfo], parameters: [ParameterInfo]) -> [ShovelInfo] {
-        var dynamic: [ObjectID: ShovelInfo] = [:]
+        var dynamicShovels: [ObjectID: ShovelInfo] = [:]
         for report in reports {
             guard let id = report.vhost.map({ ObjectID(vhost: $0, name: report.name) }) else { continue }
-            if dynamic[id]?.state != "running" { dynamic[id] = report }
+            if dynamicShovels[id]?.state != "running" { dynamicShovels[id] = report }
         }
         for parameter in parameters {
             guard let vhost = parameter.vhost else { continue }
-            let unreported = ShovelInfo(vhost: vhost, name: parameter.name)
-            dynamic[ObjectID(vhost: vhost, name: parameter.name), default: unreported].define(parameter.value)
+            let shovelWithoutState = ShovelInfo(vhost: vhost, name: parameter.name)
+            dynamicShovels[ObjectID(vhost: vhost, name: parameter.name), default: shovelWithoutState].define(
+                parameter.value)
         }
-        return reports.filter { $0.vhost == nil } + dynamic.sorted { $0.key < $1.key }.map(\.value)
+        let staticShovels = reports.filter { $0.vhost == nil }
+        return staticShovels + dynamicShovels.sorted { $0.key < $1.key }.map(\.value)
     }
 
     private mutating func define(_ value: JSONValue) {
@@ -105,18 +107,18 @@ package struct ShovelInfo: Hashable, Sendable, Codable {
     /// for `forwarded`, and capitalises the state.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
-        let others = try decoder.container(keyedBy: FieldName.self)
+        let otherFields = try decoder.container(keyedBy: FieldName.self)
         name = try container.decode(String.self, forKey: .name)
         vhost = container.text(.vhost)
         node = container.text(.node)
         state = container.text(.state)?.lowercased()
-        reason = (container.text(.reason) ?? others.text(FieldName("error")))?.hidingPasswords
+        reason = (container.text(.reason) ?? otherFields.text(FieldName("error")))?.hidingPasswords
         since = container.text(.since)
-        forwarded = container.count(.forwarded) ?? others.count(FieldName("message_count"))
+        forwarded = container.count(.forwarded) ?? otherFields.count(FieldName("message_count"))
         pending = container.count(.pending)
         remaining = container.count(.remaining)
-        source.fill("src") { others.lenient(FieldName($0)) }
-        destination.fill("dest") { others.lenient(FieldName($0)) }
+        source.fill("src") { otherFields.lenient(FieldName($0)) }
+        destination.fill("dest") { otherFields.lenient(FieldName($0)) }
     }
 
     /// Writes the shovel in RabbitMQ's shape, with its definition.

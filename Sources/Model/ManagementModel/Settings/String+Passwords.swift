@@ -9,31 +9,33 @@ extension String {
     /// next URI, because people do not always escape `@`, `/` or a space in it. When in doubt, this hides too much.
     package var hidingPasswords: String {
         let parts = split(separator: "://", omittingEmptySubsequences: false)
-        return (parts.prefix(1).map(String.init) + parts.dropFirst().map(Self.hidingPasswords(behindScheme:)))
-            .joined(separator: "://").hidingSecretValues
+        let maskedParts = parts.prefix(1).map(String.init) + parts.dropFirst().map(Self.hidingPasswords(behindScheme:))
+        return maskedParts.joined(separator: "://").hidingSecretValues
     }
 
     private static func hidingPasswords(behindScheme text: Substring) -> String {
-        guard let end = text.lastIndex(of: "@"), let colon = text[..<end].firstIndex(of: ":") else {
+        guard let atSign = text.lastIndex(of: "@"), let colon = text[..<atSign].firstIndex(of: ":") else {
             return String(text)
         }
-        return text[...colon] + hiddenPassword + text[end...]
+        return text[...colon] + hiddenPassword + text[atSign...]
     }
 
     /// The text with the value of each `name=value` pair masked if the name suggests a secret. This is needed because a
     /// URI's query can hold the password of a private key (RabbitMQ, "URI Query Parameters").
     private var hidingSecretValues: String {
-        var shown = ""
+        var maskedText = ""
         var rest = self[...]
-        while let sign = rest.firstIndex(of: "=") {
-            let name = rest[..<sign].reversed().prefix { $0.isLetter || $0.isNumber || $0 == "_" || $0 == "-" }
-            shown += rest[...sign]
-            rest = rest[sign...].dropFirst()
-            guard JSONValue.isSecret(String(name.reversed())) else { continue }
-            shown += Self.hiddenPassword
+        while let equalsSign = rest.firstIndex(of: "=") {
+            let reversedName = rest[..<equalsSign].reversed().prefix {
+                $0.isLetter || $0.isNumber || $0 == "_" || $0 == "-"
+            }
+            maskedText += rest[...equalsSign]
+            rest = rest[equalsSign...].dropFirst()
+            guard JSONValue.isSecret(String(reversedName.reversed())) else { continue }
+            maskedText += Self.hiddenPassword
             rest = rest.drop { !"&\" ".contains($0) }
         }
-        return shown + rest
+        return maskedText + rest
     }
 }
 

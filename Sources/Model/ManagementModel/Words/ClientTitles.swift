@@ -2,10 +2,11 @@ extension ClientName {
     /// The client's display name: the name that it gave its connection, or else its library and address. Nil if nothing
     /// is known.
     fileprivate func title(at address: String?) -> String? {
+        if let given { return given }
         // Keep only the library's first word. A name like "Pika Python Client Library" would push the address out of
         // the column, and only the address is unique.
-        let word = product?.split(separator: " ").first.map(String.init)
-        let parts = given.map { [$0] } ?? [word, address].compactMap { $0 }
+        let libraryName = product?.split(separator: " ").first.map(String.init)
+        let parts = [libraryName, address].compactMap { $0 }
         return parts.isEmpty ? nil : parts.joined(separator: " ")
     }
 }
@@ -30,6 +31,7 @@ extension ConsumerInfo {
     /// because its tag is only a number.
     package var title: String {
         if isLink { return "its AMQP 1.0 client" }
-        return (channelDetails?.client == ClientName() ? nil : channelDetails?.clientTitle) ?? consumerTag
+        let isAnonymous = channelDetails?.client == ClientName()
+        return isAnonymous ? consumerTag : channelDetails?.clientTitle ?? consumerTag
     }
 }

@@ -3,8 +3,8 @@ extension Int {
     package var grouped: String {
         let digits = String(magnitude)
         var text = self < 0 ? "-" : ""
-        for (place, digit) in digits.enumerated() {
-            if place > 0, (digits.count - place).isMultiple(of: 3) { text.append(",") }
+        for (index, digit) in digits.enumerated() {
+            if index > 0, (digits.count - index).isMultiple(of: 3) { text.append(",") }
             text.append(digit)
         }
         return text
@@ -16,8 +16,12 @@ extension Int {
     /// This number of milliseconds, written in the largest unit that divides it evenly: "90 seconds", "1 day", "250
     /// ms".
     package var asDuration: String {
-        let units = [(86_400_000, "day"), (3_600_000, "hour"), (60_000, "minute"), (1_000, "second")]
-        let unit = units.first { self > 0 && isMultiple(of: $0.0) }
-        return unit.map { (self / $0.0).counting($0.1) } ?? "\(grouped) ms"
+        let units: [(milliseconds: Int, name: String)] = [
+            (86_400_000, "day"), (3_600_000, "hour"), (60_000, "minute"), (1_000, "second"),
+        ]
+        guard self > 0, let unit = units.first(where: { isMultiple(of: $0.milliseconds) }) else {
+            return "\(grouped) ms"
+        }
+        return (self / unit.milliseconds).counting(unit.name)
     }
 }

@@ -9,15 +9,18 @@ package struct LocalClock: Hashable, Sendable {
 
     /// "11:02:14", or with up to three decimals "11:02:14.000". Empty for a time that is not finite.
     package func time(_ seconds: Double, decimals: Int = 0) -> String {
-        let shifted = seconds + offset / .seconds(1)
-        guard shifted.isFinite, abs(shifted) < 1e13 else { return "" }
+        let localSeconds = seconds + offset / .seconds(1)
+        guard localSeconds.isFinite, abs(localSeconds) < 1e13 else { return "" }
         let millisecondsPerDay = 86_400_000
-        let milliseconds = Int((shifted * 1_000).rounded())
+        let milliseconds = Int((localSeconds * 1_000).rounded())
         // The double modulo keeps the result from being negative for times before 1970.
-        let ofDay = (milliseconds % millisecondsPerDay + millisecondsPerDay) % millisecondsPerDay
+        let sinceMidnight = (milliseconds % millisecondsPerDay + millisecondsPerDay) % millisecondsPerDay
+        let hour = sinceMidnight / 3_600_000
+        let minute = sinceMidnight / 60_000 % 60
+        let second = sinceMidnight / 1_000 % 60
         // Adding a power of ten and dropping the first digit pads a number with zeros.
-        let parts = [ofDay / 3_600_000, ofDay / 60_000 % 60, ofDay / 1_000 % 60].map { String(100 + $0).dropFirst() }
-        let fraction = decimals == 0 ? "" : "." + String(1_000 + ofDay % 1_000).dropFirst().prefix(decimals)
+        let parts = [hour, minute, second].map { String(100 + $0).dropFirst() }
+        let fraction = decimals == 0 ? "" : "." + String(1_000 + sinceMidnight % 1_000).dropFirst().prefix(decimals)
         return parts.joined(separator: ":") + fraction
     }
 

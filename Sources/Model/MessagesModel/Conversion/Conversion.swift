@@ -85,10 +85,10 @@ package struct Conversion {
         let lock = try await mover.lock(names.lock, at: endpoint)
         let outcome: Result<ConversionResult, EndpointError>
         do throws(EndpointError) {
+            let plan = try await ConversionPlan.read([names.queue], at: endpoint)[0].get()
             var conversion = Conversion(
-                plan: try await ConversionPlan.read([names.queue], at: endpoint)[0].get(), template: order,
-                endpoint: endpoint,
-                mover: mover, lock: lock, report: report, result: ConversionResult(names: names))
+                plan: plan, template: order, endpoint: endpoint, mover: mover, lock: lock, report: report,
+                result: ConversionResult(names: names))
             outcome = .success(try await conversion.run())
         } catch {
             outcome = .failure(error)
@@ -98,7 +98,7 @@ package struct Conversion {
     }
 
     private mutating func run() async throws(EndpointError) -> ConversionResult {
-        var backlog: Int?
+        var initialBacklog: Int?
         switch plan.stage {
         case .done:
             result.outcome = .unchanged
@@ -112,12 +112,12 @@ package struct Conversion {
             var settings = plan.temporary
             if template.allowsReaddressing { settings.arguments[ConversionPlan.readdressingArgument] = true }
             try await endpoint.declareQueue(vhost: temporary.vhost, name: temporary.name, settings: settings)
-            backlog = ready
+            initialBacklog = ready
         }
         do throws(EndpointError) {
             try await declareExchange()
-            if let reason = try await replaceQueue() {
-                result.outcome = .rolledBack(reason)
+            if let rollbackReason = try await replaceQueue() {
+                result.outcome = .rolledBack(rollbackReason)
                 try await restoreClassicQueue()
             }
             try await waitForConsumersToLeave(temporary)
@@ -128,8 +128,9 @@ package struct Conversion {
         }
         // Count the messages that were published during the conversion. This is only for the report, so an error is
         // ignored.
-        if let backlog, let ready = try? await lock.count(queue.name).ready {
-            result.late = max(result.late, max(result.moved, ready) - backlog)
+        if let initialBacklog, let ready = try? await lock.count(queue.name).ready {
+            let finalBacklog = max(result.moved, ready)
+            result.late = max(result.late, finalBacklog - initialBacklog)
         }
         return result
     }
@@ -162,8 +163,8 @@ package struct Conversion {
         if keepsExchanges, !plan.sharedExchanges.isEmpty {
             throw .conversion("\(Figures.some(plan.sharedExchanges)) may reach other queues too, \(advice)")
         }
-        let wanted = (keepsExchanges ? plan.permissions : []).union([.defaultExchange])
-        let missing = try await mover.missingPermissions(among: wanted, in: queue.vhost, at: endpoint)
+        let requiredPermissions = (keepsExchanges ? plan.permissions : []).union([.defaultExchange])
+        let missing = try await mover.missingPermissions(among: requiredPermissions, in: queue.vhost, at: endpoint)
         if missing.contains(.defaultExchange) { throw .conversion(WritePermission.defaultExchange.refusal) }
         if let refusal = missing.map(\.refusal).min() { throw .conversion("\(refusal), \(advice)") }
     }
@@ -195,11 +196,11 @@ package struct Conversion {
             let clients = try await QueueClients.read(queue, isGrowing: ready > previousReady, at: endpoint)
             let unacked = try await endpoint.listedQueue(queue, withStatistics: false).messagesUnacknowledged ?? 0
             if consumers == 0, unacked == 0, clients.publishers == nil { return ready }
-            let reason =
-                clients.words
-                ?? (consumers > 0
-                    ? "it has \(consumers.counting("consumer"))"
-                    : "a client holds \(unacked.counting("unacknowledged message"))")
+            let reasonFromCounts =
+                consumers > 0
+                ? "it has \(consumers.counting("consumer"))"
+                : "a client holds \(unacked.counting("unacknowledged message"))"
+            let reason = clients.words ?? reasonFromCounts
             guard .now < deadline else { throw .conversion("stop its clients first: \(reason)") }
             var tally = MoveTally()
             tally.waitsFor = "its clients must stop: \(reason)"
@@ -231,13 +232,13 @@ package struct Conversion {
 
     /// Puts a quorum queue in the place of the classic one. Returns the reason if the conversion must be rolled back.
     private mutating func replaceQueue() async throws(EndpointError) -> String? {
-        let redeclared = "a client has declared it again as a classic queue"
-        let found = try await find(queue)
-        if let found {
+        let redeclaredReason = "a client has declared it again as a classic queue"
+        let existingQueue = try await find(queue)
+        if let existingQueue {
             let isOnWayBack = try await endpoint.bindings(.fromExchange(temporary)).contains {
                 $0.destination.exact == queue.name.exact
             }
-            if found.type == .quorum {
+            if existingQueue.type == .quorum {
                 // The policy was added before the way back began. If it is missing now, the user cleared it on purpose,
                 // perhaps because the queue was full, so do not add it again.
                 if isOnWayBack { return nil }
@@ -248,11 +249,11 @@ package struct Conversion {
                 return nil
             }
             if isOnWayBack { return "an earlier run had begun to roll back" }
-            let wasRedeclared =
-                found.arguments != plan.record.arguments || (found.durable != false) != plan.record.durable
-            if wasRedeclared { return redeclared }
+            let isDurable = existingQueue.durable != false
+            let wasRedeclared = existingQueue.arguments != plan.record.arguments || isDurable != plan.record.durable
+            if wasRedeclared { return redeclaredReason }
         }
-        var isDeleted = found == nil
+        var isDeleted = existingQueue == nil
         do throws(EndpointError) {
             if isDeleted {
                 try await addPolicy()
@@ -269,8 +270,9 @@ package struct Conversion {
             case .notBegun, .refused, .noUsableListener, .forbidden: break
             default: throw error
             }
-            guard isDeleted, let other = try await find(queue) else { return error.reason }
-            return other.type == .quorum ? nil : redeclared
+            guard isDeleted, let currentQueue = try await find(queue) else { return error.reason }
+            // A client has declared the queue first. That is acceptable only if it is a quorum queue.
+            return currentQueue.type == .quorum ? nil : redeclaredReason
         }
     }
 
@@ -352,20 +354,23 @@ package struct Conversion {
     /// - Throws: `notBegun` if any message was not moved.
     private mutating func move(from source: QueueID) async throws(EndpointError) -> Int {
         guard try await lock.count(source.name).ready > 0 else { return 0 }
+        let isWayBack = source == temporary
         var order = template
         order.from = source
-        order.conversionLeg = source == temporary ? .back : .out
+        order.conversionLeg = isWayBack ? .back : .out
         if plan.hasAllowedReaddressing { order.allowsReaddressing = true }
-        if source == temporary {
+        if isWayBack {
             order.target = .queue(queue.name)
             // Also move messages that were published over another protocol, because the temporary queue must end up
             // empty.
             order.allowsConversion = true
         }
         var tally = try await mover.move(order, at: endpoint) { [report, order] in report(order, $0) }
-        if source == temporary { result.moved += tally.moved }
+        if isWayBack { result.moved += tally.moved }
         result.atRisk += tally.atRisk
-        result.moveCaveats.add(exchange(&tally.caveats, with: MoveCaveats()))
+        result.moveCaveats.add(tally.caveats)
+        // The result reports the caveats, so leave them out of the error text below.
+        tally.caveats = MoveCaveats()
         guard !Task.isCancelled else { throw .cancelled }
         guard tally.isComplete else { throw .conversion(tally.words(order)) }
         return tally.moved
@@ -389,7 +394,8 @@ package struct Conversion {
             guard .now < deadline else { throw .conversion("\(temporary.name) is not reported as empty") }
             try await sleep(Self.pollInterval)
         }
-        guard try await lock.count(temporary.name) == (0, 0) else { throw .conversion("\(temporary.name) is in use") }
+        let (ready, consumers) = try await lock.count(temporary.name)
+        guard ready == 0, consumers == 0 else { throw .conversion("\(temporary.name) is in use") }
         try await endpoint.deleteExchange(vhost: temporary.vhost, name: temporary.name, ifUnused: false)
         try await endpoint.deleteQueue(vhost: temporary.vhost, name: temporary.name, ifEmpty: false, ifUnused: false)
     }

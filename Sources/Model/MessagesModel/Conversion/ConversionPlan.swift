@@ -72,8 +72,8 @@ package struct ConversionPlan: Sendable {
         var plans: [Result<ConversionPlan, EndpointError>] = []
         for id in ids {
             let vhost: (topology: VhostTopology, policies: [PolicyInfo])
-            if let known = vhosts[id.vhost.exact] {
-                vhost = known
+            if let cachedVhost = vhosts[id.vhost.exact] {
+                vhost = cachedVhost
             } else {
                 vhost = (try await .read(id.vhost, at: endpoint), try await endpoint.allPolicies(vhost: id.vhost))
                 vhosts[id.vhost.exact] = vhost
@@ -153,10 +153,9 @@ package struct ConversionPlan: Sendable {
         if liftsLimit, !maySetPolicy { record.deliveryLimit = QueueBehaviour.unreachableDeliveryLimit }
         let policySentence = try carryPolicy(
             of: queue, policies, index, liftsLimit: liftsLimit && maySetPolicy, on: broker)
+        let policiesAfterConversion = policies + [record.policy].compactMap { $0 }
         planWayBack(of: queue, in: topology)
-        try describe(
-            queue, policySentence, in: topology, PolicyIndex(policies + [record.policy].compactMap { $0 }, on: broker),
-            on: broker)
+        try describe(queue, policySentence, in: topology, PolicyIndex(policiesAfterConversion, on: broker), on: broker)
     }
 
     /// Sets ``sharedExchanges`` and ``permissions``, which are needed to move the messages into the new queue.
@@ -176,7 +175,8 @@ package struct ConversionPlan: Sendable {
         -> String?
     {
         let name = names.queue.name
-        if names.lock.name.utf8.count > 255 {
+        let maxNameBytes = 255
+        if names.lock.name.utf8.count > maxNameBytes {
             return "its name is too long to derive the name of a temporary queue from it"
         }
         let urlProblem = broker.isEmbedded ? nil : names.queue.vhost.urlProblem ?? name.urlProblem
@@ -190,19 +190,22 @@ package struct ConversionPlan: Sendable {
         var temporary = QueueInfo(vhost: names.temporary.vhost, name: names.temporary.name)
         temporary.type = .quorum
         let (policy, definition) = policies.choice(for: temporary)
-        let limits = ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit"]
-        let unsafe = definition.filter { key, value in
+        let limitKeys = ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit"]
+        let unsafeSettings = definition.filter { key, value in
             if key.hasPrefix("federation-") { return true }
-            return limits.contains(key) && value != -1
+            let isUnlimited = value == -1
+            return limitKeys.contains(key) && !isUnlimited
         }
-        if let unknown = policies.leftOut.first {
-            return "Warren cannot tell whether the policy \(unknown.policy.name) would apply: \(unknown.cause)"
+        if let unmatchable = policies.leftOut.first {
+            return "Warren cannot tell whether the policy \(unmatchable.policy.name) would apply: \(unmatchable.cause)"
         }
-        guard !unsafe.isEmpty else { return nil }
-        let limiting = policies.matching(temporary.id, .quorumQueue, isOperator: true)
-            .flatMap { $0.definition.keys.contains(where: unsafe.keys.contains) ? "operator policy \($0.name)" : nil }
+        guard !unsafeSettings.isEmpty else { return nil }
+        let operatorPolicyTitle = policies.matching(temporary.id, .quorumQueue, isOperator: true)
+            .flatMap {
+                $0.definition.keys.contains(where: unsafeSettings.keys.contains) ? "operator policy \($0.name)" : nil
+            }
         return
-            "the \(limiting ?? "policy \(policy ?? "")") would give the temporary queue \(temporary.name) \(listed(unsafe)), "
+            "the \(operatorPolicyTitle ?? "policy \(policy ?? "")") would give the temporary queue \(temporary.name) \(listed(unsafeSettings)), "
             + "which could drop or federate messages; exclude that queue from the policy's pattern"
     }
 
@@ -214,31 +217,35 @@ package struct ConversionPlan: Sendable {
         of queue: QueueInfo, _ policies: [PolicyInfo], _ index: PolicyIndex, liftsLimit: Bool,
         on broker: EndpointCapabilities
     ) throws(EndpointError) -> String? {
-        let old = index.matching(queue.id, .classicQueue)
-        let next = index.matching(queue.id, .quorumQueue)
-        func ofQueues(_ policy: PolicyInfo?) -> [String: JSONValue] {
+        let classicPolicy = index.matching(queue.id, .classicQueue)
+        let quorumPolicy = index.matching(queue.id, .quorumQueue)
+        func queueSettings(_ policy: PolicyInfo?) -> [String: JSONValue] {
             (policy?.definition ?? [:]).filter { $0.key != "alternate-exchange" }
         }
         // If the queue's operator policy will no longer apply, the new policy must carry its settings too.
-        let limiting = index.matching(queue.id, .classicQueue, isOperator: true).flatMap {
+        let lostOperatorPolicy = index.matching(queue.id, .classicQueue, isOperator: true).flatMap {
             $0 == index.matching(queue.id, .quorumQueue, isOperator: true) ? nil : $0
         }
-        var wanted = forQuorumQueue(
-            limiting == nil ? ofQueues(old) : queue.effectivePolicyDefinition ?? [:], prefix: "")
+        var wantedSettings = forQuorumQueue(
+            lostOperatorPolicy == nil ? queueSettings(classicPolicy) : queue.effectivePolicyDefinition ?? [:],
+            prefix: "")
+        func canApplyToClassicQueues(_ policy: PolicyInfo) -> Bool {
+            policy.targets(.classic) && policy.settings(lackedBy: .classic, in: PolicyTable(broker)).isEmpty
+        }
         // A policy that cannot apply to classic queues was written for queues like the new one, so its settings are
         // kept.
-        if let next, !next.targets(.classic) || !next.settings(lackedBy: .classic, in: PolicyTable(broker)).isEmpty {
-            wanted.merge(ofQueues(next)) { own, _ in own }
+        if let quorumPolicy, !canApplyToClassicQueues(quorumPolicy) {
+            wantedSettings.merge(queueSettings(quorumPolicy)) { own, _ in own }
         }
         // `x-overflow` overrides the policy in a classic queue, but the policy would win in a quorum queue. Leave the
         // setting out of the policy, so that the argument still applies.
-        if queue.arguments["x-overflow"] != nil { wanted["overflow"] = nil }
-        let keepsSettings = wanted == ofQueues(next)
-        if liftsLimit, wanted["delivery-limit"] != -1 {
-            wanted["delivery-limit"] = .integer(QueueBehaviour.unreachableDeliveryLimit)
+        if queue.arguments["x-overflow"] != nil { wantedSettings["overflow"] = nil }
+        let keepsSettings = wantedSettings == queueSettings(quorumPolicy)
+        if liftsLimit, wantedSettings["delivery-limit"] != -1 {
+            wantedSettings["delivery-limit"] = .integer(QueueBehaviour.unreachableDeliveryLimit)
         }
-        guard wanted != ofQueues(next) else {
-            return next.flatMap { $0 == old ? nil : "The policy \($0.name) will apply to it." }
+        guard wantedSettings != queueSettings(quorumPolicy) else {
+            return quorumPolicy.flatMap { $0 == classicPolicy ? nil : "The policy \($0.name) will apply to it." }
         }
         let name = "quorum.\(queue.name)"
         if policies.contains(where: { !$0.isOperator && $0.name.exact == name.exact }) {
@@ -248,23 +255,23 @@ package struct ConversionPlan: Sendable {
             throw .conversion("it needs a new policy, which requires the policymaker tag")
         }
         // A policy cannot be empty, so add a setting that changes nothing.
-        if wanted.isEmpty { wanted["overflow"] = record.quorum.arguments["x-overflow"] ?? "drop-head" }
-        let highestPriority = max(old?.priority ?? 0, next?.priority ?? 0)
+        if wantedSettings.isEmpty { wantedSettings["overflow"] = record.quorum.arguments["x-overflow"] ?? "drop-head" }
+        let highestPriority = max(classicPolicy?.priority ?? 0, quorumPolicy?.priority ?? 0)
         record.policy = PolicyInfo(
             vhost: queue.vhost, name: name, pattern: PolicyInfo.pattern(only: queue.name),
             appliesTo: broker.policyTargets.contains("quorum_queues") ? "quorum_queues" : "queues",
-            priority: min(highestPriority, .max - 1) + 1, definition: wanted)
+            priority: min(highestPriority, .max - 1) + 1, definition: wantedSettings)
         let reason =
             if keepsSettings {
                 "A delivery limit would drop its dead letters"
-            } else if let limiting {
-                "The operator policy \(limiting.name) does not apply to quorum queues"
-            } else if let old, old != next {
-                "The policy \(old.name) does not apply to quorum queues"
+            } else if let lostOperatorPolicy {
+                "The operator policy \(lostOperatorPolicy.name) does not apply to quorum queues"
+            } else if let classicPolicy, classicPolicy != quorumPolicy {
+                "The policy \(classicPolicy.name) does not apply to quorum queues"
             } else {
-                "The policy \(next?.name ?? "") would change its settings"
+                "The policy \(quorumPolicy?.name ?? "") would change its settings"
             }
-        return "\(reason), so it gets a policy of its own, \(name): \(listed(wanted))."
+        return "\(reason), so it gets a policy of its own, \(name): \(listed(wantedSettings))."
     }
 
     /// Sets ``capacity``, the settings of the temporary queue, and the ``details`` and ``warnings`` for the user.
@@ -272,23 +279,25 @@ package struct ConversionPlan: Sendable {
         _ queue: QueueInfo, _ policySentence: String?, in topology: VhostTopology, _ policies: PolicyIndex,
         on broker: EndpointCapabilities
     ) throws(EndpointError) {
-        var converted = queue
-        converted.type = .quorum
-        converted.arguments = record.quorum.arguments
-        let definition = policies.choice(for: converted).definition
-        let old = QueueRules(queue)
-        let new = QueueRules(type: .quorum, arguments: converted.arguments, policy: definition)
-        converted.effectivePolicyDefinition = definition
-        capacity = QueueBehaviour(converted, on: broker).capacity
+        var quorumQueue = queue
+        quorumQueue.type = .quorum
+        quorumQueue.arguments = record.quorum.arguments
+        let definition = policies.choice(for: quorumQueue).definition
+        let oldRules = QueueRules(queue)
+        let newRules = QueueRules(type: .quorum, arguments: quorumQueue.arguments, policy: definition)
+        quorumQueue.effectivePolicyDefinition = definition
+        capacity = QueueBehaviour(quorumQueue, on: broker).capacity
 
         // The temporary queue gets a delivery limit, because only then do requeued messages keep their position. It
         // also gets the old dead-letter settings, so that a message whose own TTL ends there is dead-lettered as
         // before.
         temporary = QueueSettings(
             type: .quorum, arguments: ["x-delivery-limit": .integer(QueueBehaviour.unreachableDeliveryLimit)])
-        temporary.arguments["x-dead-letter-exchange"] = old.deadLetterExchange.map(JSONValue.string)
-        temporary.arguments["x-dead-letter-routing-key"] = old.deadLetterExchange.flatMap { _ in old.deadLetterKey }
-            .map(JSONValue.string)
+        temporary.arguments["x-dead-letter-exchange"] = oldRules.deadLetterExchange.map(JSONValue.string)
+        temporary.arguments["x-dead-letter-routing-key"] = oldRules.deadLetterExchange.flatMap { _ in
+            oldRules.deadLetterKey
+        }
+        .map(JSONValue.string)
         let encoder = JSONEncoder()
         encoder.outputFormatting = .sortedKeys
         guard let text = try? encoder.encode(record) else {
@@ -301,43 +310,46 @@ package struct ConversionPlan: Sendable {
             warnings.append(
                 "A quorum queue always has priorities, of its own kind: messages with different priorities change their order."
             )
-        } else if old["max-priority"] != nil {
+        } else if oldRules["max-priority"] != nil {
             warnings.append("A quorum queue has no priorities on \(broker.productTitle).")
         }
+        // If a message without a body has a size, its properties count towards the limit.
         if let capacity, capacity.maxBytes != nil, capacity.size(body: 0, properties: 1) > 0 {
             warnings.append(
                 "Its limit in bytes will count headers too. Messages that do not fit wait in the temporary queue.")
         }
-        if old.overflow == "reject-publish-dlx" {
+        if oldRules.overflow == "reject-publish-dlx" {
             warnings.append("When it is full, it still refuses messages, but no longer dead-letters them.")
         }
-        if let limit = new.deliveryLimit(on: broker), limit < QueueBehaviour.unreachableDeliveryLimit {
-            let fate = new.deadLetterExchange == nil ? "dropped" : "dead-lettered"
+        if let limit = newRules.deliveryLimit(on: broker), limit < QueueBehaviour.unreachableDeliveryLimit {
+            let fate = newRules.deadLetterExchange == nil ? "dropped" : "dead-lettered"
             warnings.append("A message is \(fate) when its delivery has failed more than \(limit.counting("time")).")
         }
-        if let time = new.expires {
+        if let time = newRules.expires {
             warnings.append("The queue is deleted after \(time.asDuration) without a consumer, so start them in time.")
         }
-        let sources = topology.deadLetterSources(of: queue.name).filter {
+        let deadLetterSources = topology.deadLetterSources(of: queue.name).filter {
             topology.rules(of: $0)?.deadLetterExchange == ""
         }
         warnings.append(
             "The queue does not exist for a moment. A message that is sent to it by its name then has no route"
-                + (sources.isEmpty ? "." : "; that includes dead letters from \(Figures.some(sources))."))
+                + (deadLetterSources.isEmpty
+                    ? "." : "; that includes dead letters from \(Figures.some(deadLetterSources))."))
 
-        let keys =
-            converted.arguments.keys.filter { $0.hasPrefix("x-") }.map { String($0.dropFirst(2)) } + definition.keys
-        let effective = keys.filter { $0 != "queue-type" }.compactMap { key in new[key].map { (key, $0) } }
-        let settings = Dictionary(effective) { _, last in last }
-        let lost = (queue.effectivePolicyDefinition ?? [:]).keys.filter { new[$0] == nil }.sorted()
-        let count = queue.messages.map { " (\($0.grouped) now)" } ?? ""
+        let argumentKeys = quorumQueue.arguments.keys.filter { $0.hasPrefix("x-") }.map { String($0.dropFirst(2)) }
+        let keys = argumentKeys + definition.keys
+        let effectiveSettings = keys.filter { $0 != "queue-type" }.compactMap { key in newRules[key].map { (key, $0) } }
+        let settings = Dictionary(effectiveSettings) { _, last in last }
+        let lostPolicyKeys = (queue.effectivePolicyDefinition ?? [:]).keys.filter { newRules[$0] == nil }.sorted()
+        let countClause = queue.messages.map { " (\($0.grouped) now)" } ?? ""
         details = [
-            "Converts \(queue.name) to a quorum queue. It keeps its name, its bindings and its messages\(count), in order and with "
+            "Converts \(queue.name) to a quorum queue. It keeps its name, its bindings and its messages\(countClause), in order and with "
                 + "their routing keys.",
             settings.isEmpty
                 ? "It will have the broker's default settings." : "Its settings will be: \(listed(settings)).",
             policySentence,
-            lost.isEmpty ? nil : "These policy keys do not exist for quorum queues: \(lost.joined(separator: ", ")).",
+            lostPolicyKeys.isEmpty
+                ? nil : "These policy keys do not exist for quorum queues: \(lostPolicyKeys.joined(separator: ", ")).",
             "The messages pass through a temporary queue, \(names.temporary.name).",
             "Each message comes back through its own exchange, "
                 + "if that leads to this queue alone, so bind no other queue to it meanwhile. A CC header becomes CC-moved, and its keys still route dead letters.",
@@ -352,11 +364,11 @@ package struct ConversionPlan: Sendable {
     }
 
     private var declarationAdvice: String {
-        let new = record.quorum.arguments
-        let removed = record.arguments.keys.filter { new[$0] == nil }.sorted()
-        let changed = new.filter { record.arguments[$0.key] != $0.value }
-        return "Clients must declare it \(record.durable ? "" : "as durable, ")with \(listed(changed))"
-            + (removed.isEmpty ? "" : " and without \(removed.joined(separator: ", "))")
+        let newArguments = record.quorum.arguments
+        let removedKeys = record.arguments.keys.filter { newArguments[$0] == nil }.sorted()
+        let changedArguments = newArguments.filter { record.arguments[$0.key] != $0.value }
+        return "Clients must declare it \(record.durable ? "" : "as durable, ")with \(listed(changedArguments))"
+            + (removedKeys.isEmpty ? "" : " and without \(removedKeys.joined(separator: ", "))")
             + ". Consumers must not use global QoS."
     }
 }
@@ -364,10 +376,14 @@ package struct ConversionPlan: Sendable {
 /// Converts the arguments or policy keys of a classic queue to those that a quorum queue supports (RabbitMQ, "Migrating
 /// from Mirrored Classic Queues to Quorum Queues"). RabbitMQ 3.13 and 4.3 refuse a declaration with any other.
 private func forQuorumQueue(_ settings: [String: JSONValue], prefix: String) -> [String: JSONValue] {
-    let lacking = ["ha-", "max-priority", "queue-mode", "queue-version", "queue-master-locator"].map { prefix + $0 }
-    var kept = settings.filter { setting in !lacking.contains(where: setting.key.hasPrefix) }
-    if kept[prefix + "overflow"] == "reject-publish-dlx" { kept[prefix + "overflow"] = "reject-publish" }
-    return kept
+    let unsupportedKeys = ["ha-", "max-priority", "queue-mode", "queue-version", "queue-master-locator"].map {
+        prefix + $0
+    }
+    var supportedSettings = settings.filter { setting in !unsupportedKeys.contains(where: setting.key.hasPrefix) }
+    if supportedSettings[prefix + "overflow"] == "reject-publish-dlx" {
+        supportedSettings[prefix + "overflow"] = "reject-publish"
+    }
+    return supportedSettings
 }
 
 private func listed(_ settings: [String: JSONValue]) -> String {

@@ -50,9 +50,9 @@ package struct ConversionResult: Hashable, Sendable {
 
     /// The result as text, which is displayed after the queue's name.
     package var words: String {
-        let done =
+        let success =
             outcome == .unchanged
             ? "already a quorum queue" : "converted to a quorum queue, \(moved.counting("message")) moved"
-        return ([problem ?? done] + caveats).joined(separator: "; ")
+        return ([problem ?? success] + caveats).joined(separator: "; ")
     }
 }

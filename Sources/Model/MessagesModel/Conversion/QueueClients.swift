@@ -24,14 +24,14 @@ struct QueueClients {
         } catch let error where error.isRefusal {
             // The clients are still reported, only without their names.
         }
-        let publishing = channels.filter { $0.messageStats?.publish?.rate ?? 0 > 0 }.map { channel in
+        let publishers = channels.filter { $0.messageStats?.publish?.rate ?? 0 > 0 }.map { channel in
             ClientIdentity(channel.connectionDetails, among: connections)?.words ?? "channel \(channel.name)"
         }
         return QueueClients(
             consumers: consumers.map {
                 ClientIdentity($0.channelDetails, among: connections)?.words ?? "the tag \($0.consumerTag)"
             },
-            publishers: getsMessages ? publishing : nil)
+            publishers: getsMessages ? publishers : nil)
     }
 
     /// The clients as text, such as "it is consumed by …"; nil if the queue has none.
