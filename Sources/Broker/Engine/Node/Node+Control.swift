@@ -63,9 +63,8 @@ extension Node {
 
     /// Visits the clients' channels, by connection and number, some in each tick, then calls `finished`.
     func visitChannels(_ visit: @escaping (Channel) -> Void, finished: @escaping () -> Void) {
-        // Store each connection with its channel, because a channel does not retain its connection.
-        let channels = clientConnections.flatMap { connection in connection.sortedChannels.map { (connection, $0) } }
-        inTicks(channels, { _, channel in if channel.phase != .ended { visit(channel) } }, finished: finished)
+        let channels = clientConnections.flatMap(\.sortedChannels)
+        inTicks(channels, { channel in if channel.phase != .ended { visit(channel) } }, finished: finished)
     }
 
     /// Visits every unacknowledged delivery, a slice per tick. If `change` returns an entry, it replaces the delivery's

@@ -119,9 +119,7 @@ package final class JournalFetch: @unchecked Sendable {
         let count = header.payloadBytes
         guard start + count <= buffers[buffer].count else {
             // The record is longer than expected: it is read again on its own.
-            guard offsetInBuffer > 0 || buffers[buffer].count < RecordHeader.byteCount + count,
-                count <= JournalBatch.maxRecordBytes
-            else { return damage("a record of \(count) bytes") }
+            guard count <= JournalBatch.maxRecordBytes else { return damage("a record of \(count) bytes") }
             let ownBuffer = try fill(location, RecordHeader.byteCount + count, read)
             guard buffers[ownBuffer].count == RecordHeader.byteCount + count else {
                 return damage("a record of \(count) bytes of which \(buffers[ownBuffer].count) are there")

@@ -162,7 +162,7 @@ extension Column {
             .drawn { item, width in share(item).map { Meter.text($0, width: min(width, 100)) } ?? "" }
     }
 
-    /// A field of the filter that no table shows.
+    /// A field that can be used in a filter, but has no column in the table.
     package static func field(_ name: String, _ meaning: String, text read: @escaping Read<String?>) -> Self {
         text(name, 0, 0, meaning, read).field(name)
     }
