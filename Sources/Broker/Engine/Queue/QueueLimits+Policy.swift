@@ -7,24 +7,10 @@ extension QueueLimits {
     func merged(with policy: Policy?, arguments: FieldTable) -> QueueLimits {
         guard let policy else { return self }
         var merged = self
-        func smaller(_ number: Int?, _ setting: String) -> Int? {
-            guard let policyValue = policy.number(setting).map({ Int(clamping: $0) }) else { return number }
-            return number.map { min($0, policyValue) } ?? policyValue
-        }
-        /// The shorter of the argument's and the policy's time. The policy's time is capped at 100 years, because a
-        /// longer one could overflow the clock.
-        func sooner(_ milliseconds: UInt64?, _ setting: String) -> UInt64? {
-            guard
-                let policyValue = policy.number(setting).map({ UInt64(clamping: min($0, Expiration.maxMilliseconds)) })
-            else {
-                return milliseconds
-            }
-            return milliseconds.map { min($0, policyValue) } ?? policyValue
-        }
-        merged.maxLength = smaller(maxLength, "max-length")
-        merged.maxBytes = smaller(maxBytes, "max-length-bytes")
-        merged.messageTTL = sooner(messageTTL, "message-ttl")
-        merged.expires = sooner(expires, "expires")
+        merged.maxLength = Self.smaller(maxLength, policy.number("max-length"))
+        merged.maxBytes = Self.smaller(maxBytes, policy.number("max-length-bytes"))
+        merged.messageTTL = Self.shorter(messageTTL, policy.number("message-ttl"))
+        merged.expires = Self.shorter(expires, policy.number("expires"))
         // For a quorum queue the policy's `overflow` overrides the argument (RabbitMQ 3.10, `rabbit_quorum_queue`).
         let isQuorum = arguments[QueueArguments.type]?.text == QuorumSettings.type
         let policyDecidesOverflow = arguments["x-overflow"] == nil || isQuorum
@@ -38,10 +24,23 @@ extension QueueLimits {
             // apply, so that a client cannot evade them by its choice of a queue name.
             merged.rejectsPublishes = true
             merged.deadLettersRefused = false
-            merged.messageTTL = sooner(nil, "message-ttl")
-            merged.expires = sooner(nil, "expires")
+            merged.messageTTL = Self.shorter(nil, policy.number("message-ttl"))
+            merged.expires = Self.shorter(nil, policy.number("expires"))
         }
         return merged
+    }
+
+    /// The smaller of an argument's number and the policy's; nil if neither is set.
+    private static func smaller(_ argument: Int?, _ policyValue: Int64?) -> Int? {
+        guard let policyValue else { return argument }
+        return min(argument ?? .max, Int(clamping: policyValue))
+    }
+
+    /// The shorter of an argument's time and the policy's, in milliseconds; nil if neither is set. The policy's time is
+    /// capped at 100 years, because a longer one could overflow the clock.
+    private static func shorter(_ argument: UInt64?, _ policyValue: Int64?) -> UInt64? {
+        guard let policyValue else { return argument }
+        return min(argument ?? .max, UInt64(clamping: min(policyValue, Expiration.maxMilliseconds)))
     }
 }
 

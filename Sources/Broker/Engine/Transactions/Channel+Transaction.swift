@@ -35,16 +35,19 @@ extension Channel {
                 let size = node.store.shape(of: record).bodyOffset + publish.message.bodyBytes
                 let queueBytes = bytesByQuorumQueue[ObjectIdentifier(queue), default: 0] + size
                 bytesByQuorumQueue[ObjectIdentifier(queue)] = queueBytes
-                guard queueBytes > Limits.quorumTransactionBytes else { continue }
-                throw ProtocolException(
-                    .preconditionFailed,
-                    "transaction for quorum queue '\(queue.name)' in vhost '\(queue.virtualHost.name)' is larger than "
-                        + "\(Limits.quorumTransactionBytes) bytes")
+                if queueBytes > Limits.quorumTransactionBytes { throw transactionTooLarge(for: queue) }
             }
         }
         guard manifestBytes <= Limits.manifestBytes else {
             throw ProtocolException(.preconditionFailed, "transaction with too many messages for queues of other nodes")
         }
+    }
+
+    private func transactionTooLarge(for queue: Queue) -> ProtocolException {
+        ProtocolException(
+            .preconditionFailed,
+            "transaction for quorum queue '\(queue.name)' in vhost '\(queue.virtualHost.name)' is larger than "
+                + "\(Limits.quorumTransactionBytes) bytes")
     }
 
     /// Sends the client `tx.commit-ok` or `tx.rollback-ok`, unless the channel has been closed and opened again

@@ -30,6 +30,22 @@ final class Preparation {
     /// Asks all queues at once. The transaction continues when all have answered, or at once if there is none to ask.
     init(_ settlements: ArraySlice<PendingSettlement>, of end: TransactionEnd, in node: Node) {
         self.end = end
+        var deliveryGroups = Self.groupByHolder(settlements)
+        // A deleted queue has nothing to keep.
+        deliveryGroups.removeAll { node.quorum.queue($0.holder.queue)?.isDeleted ?? true }
+        pendingAnswers = deliveryGroups.count
+        if pendingAnswers == 0 { self.end = nil }
+        for (holder, sequences) in deliveryGroups {
+            let name = PreparedName(incarnation: node.incarnation, number: node.quorum.newConsumerID())
+            parts.append(Part(queue: holder.queue, name: name, settlement: holder.settlement))
+            node.quorum.queue(holder.queue)?.prepare(name.number, holder.consumer, Self.ranges(sequences), for: self)
+        }
+    }
+
+    /// Groups the deliveries that must be prepared, in the order in which their holders first appear.
+    private static func groupByHolder(
+        _ settlements: ArraySlice<PendingSettlement>
+    ) -> [(holder: Holder, sequences: [UInt64])] {
         var groupIndices: [Holder: Int] = [:]
         var deliveryGroups: [(holder: Holder, sequences: [UInt64])] = []
         for (delivery, settlement) in settlements {
@@ -43,15 +59,7 @@ final class Preparation {
                 deliveryGroups.append((holder, [delivery.entry.sequence]))
             }
         }
-        // A deleted queue has nothing to keep.
-        deliveryGroups.removeAll { node.quorum.queue($0.holder.queue)?.isDeleted ?? true }
-        pendingAnswers = deliveryGroups.count
-        if pendingAnswers == 0 { self.end = nil }
-        for (holder, sequences) in deliveryGroups {
-            let name = PreparedName(incarnation: node.incarnation, number: node.quorum.newConsumerID())
-            parts.append(Part(queue: holder.queue, name: name, settlement: holder.settlement))
-            node.quorum.queue(holder.queue)?.prepare(name.number, holder.consumer, Self.ranges(sequences), for: self)
-        }
+        return deliveryGroups
     }
 
     /// How a delivery permanently leaves its quorum queue; nil for a requeue and for other kinds of queues. A requeue

@@ -108,9 +108,7 @@ final class RollForward {
             guard let messages = recovered.removeValue(forKey: id),
                 let purpose = Purpose(rawValue: (id & ~Self.idBit) >> Self.purposeShift)
             else { continue }
-            let participantID = id & (Self.quorumBit - 1)
-            let participant: Participant =
-                id & Self.quorumBit != 0 ? .queue(participantID) : .home(UInt32(truncatingIfNeeded: participantID))
+            let participant = Self.participant(ofQueue: id)
             switch (purpose, participant) {
             case (.marks, .home(let origin)): _ = inbox(of: origin, in: node)
             case (.marks, .queue): continue
@@ -119,6 +117,12 @@ final class RollForward {
             _ = node.store.restore(messages, to: node.queue(id: id))
         }
         for outbox in sorted { outbox.restored() }
+    }
+
+    /// The participant that is encoded in the id of an internal queue.
+    private static func participant(ofQueue id: UInt64) -> Participant {
+        let participantID = id & (quorumBit - 1)
+        return id & quorumBit != 0 ? .queue(participantID) : .home(UInt32(truncatingIfNeeded: participantID))
     }
 
     // MARK: Ticks

@@ -146,7 +146,7 @@ final class TransactionEnd: CommitWaiter {
         case .preparing:
             // The preparation schedules this task again when the last queue has answered.
             if let preparation, !preparation.isDone { return true }
-            if preparation?.isRefused == true {
+            if let preparation, preparation.isRefused {
                 giveUp(in: node)
                 return true
             }
@@ -264,13 +264,7 @@ final class TransactionEnd: CommitWaiter {
         #endif
         var deadLettersToPassOn: [Publish] = []
         for var publish in publishes.prefix(lastAppliedMark.publishes) {
-            // The mirrors may not have received the message from the earlier attempt, so the commit must still wait for
-            // them.
-            for leader in publish.queues.compactMap(\.mirrorLeader) {
-                if !previouslyChangedLeaders.contains(where: { $0 === leader }) {
-                    previouslyChangedLeaders.append(leader)
-                }
-            }
+            notePreviouslyChangedLeaders(of: publish)
             publish.queues.removeAll { $0.isLocal }
             if publish.route.kind == .deadLetter, !publish.queues.isEmpty {
                 deadLettersToPassOn.append(publish)
@@ -279,6 +273,14 @@ final class TransactionEnd: CommitWaiter {
             }
         }
         publishes = deadLettersToPassOn + publishes.dropFirst(lastAppliedMark.publishes)
+    }
+
+    /// Makes the commit wait for the mirrors of a repeated publish, which may not have received it in the earlier
+    /// attempt.
+    private func notePreviouslyChangedLeaders(of publish: Publish) {
+        for leader in publish.queues.compactMap(\.mirrorLeader) {
+            if !previouslyChangedLeaders.contains(where: { $0 === leader }) { previouslyChangedLeaders.append(leader) }
+        }
     }
 
     /// Whether the commit may take more than one tick.
@@ -317,8 +319,14 @@ final class TransactionEnd: CommitWaiter {
         switch progress {
         case .unfinished: return false
         case .reading: return true
-        case .whole: break
+        case .whole:
+            closeAndAwaitDisk(in: node)
+            return true
         }
+    }
+
+    /// Closes the commit in the journal after its last slice. `durable` is called when it is on disk.
+    private func closeAndAwaitDisk(in node: Node) {
         phase = .written
         if let number {
             node.store.closeCommit(number)
@@ -329,7 +337,6 @@ final class TransactionEnd: CommitWaiter {
         awaitMirrors()
         // After a crash the journal has all of the commit or nothing.
         node.store.whenDurable(.commit(self))
-        return true
     }
 
     /// Carries out or drops the next publishes, then the next settlements.
@@ -338,6 +345,24 @@ final class TransactionEnd: CommitWaiter {
         // settles.
         let channel = openChannel(in: node)
         var budget = node.slice(Limits.sliceEntries)
+        applyPublishes(from: channel, budget: &budget, in: node)
+        while budget > 0, let next = settlements.first {
+            if isCommit, isDeadLetter(next), let wait = waitToDeadLetter(next.delivery, in: node) { return wait }
+            settlements.removeFirst()
+            budget -= 1
+            if isCommit {
+                carryOut(next, on: channel, in: node)
+            } else {
+                // Roll back the settlement. Do not touch the delivery's queue: if the channel is closed, nothing
+                // retains the queue any more.
+                channel?.unacked.resume(next.delivery.tag)
+            }
+        }
+        return publishes.isEmpty && settlements.isEmpty ? .whole : .unfinished
+    }
+
+    /// Carries out the next publishes, or drops them in a rollback. Each uses one unit of `budget` per target queue.
+    private func applyPublishes(from channel: Channel?, budget: inout Int, in node: Node) {
         while budget > 0, var publish = publishes.popFirst() {
             budget -= max(1, publish.queues.count)
             if publish.queues.contains(where: \.isDeleted) { publish.replaceDeletedQueues() }
@@ -352,19 +377,6 @@ final class TransactionEnd: CommitWaiter {
                 carryOut(publish, from: channel, in: node)
             }
         }
-        while budget > 0, let next = settlements.first {
-            if isCommit, isDeadLetter(next), let wait = waitToDeadLetter(next.delivery, in: node) { return wait }
-            settlements.removeFirst()
-            budget -= 1
-            if isCommit {
-                carryOut(next, on: channel, in: node)
-            } else {
-                // Roll back the settlement. Do not touch the delivery's queue: if the channel is closed, nothing
-                // retains the queue any more.
-                channel?.unacked.resume(next.delivery.tag)
-            }
-        }
-        return publishes.isEmpty && settlements.isEmpty ? .whole : .unfinished
     }
 
     /// Carries out a publish.
@@ -410,6 +422,12 @@ final class TransactionEnd: CommitWaiter {
                 of: entry.record, ready: { [self] node in node.later(.endTransaction(self)) })
             return hasAllChunks ? nil : .reading
         }
+        readBackNextSettlement(entry, tag: delivery.tag, from: classic, in: node)
+        return .reading
+    }
+
+    /// Reads the cold message of the next settlement back into memory, and then schedules this task again.
+    private func readBackNextSettlement(_ entry: QueueEntry, tag: UInt64, from classic: ClassicQueue, in node: Node) {
         let place = settlements.startIndex
         classic.fetch([entry]) { [self] fetch in
             // The channel may have ended meanwhile, and compaction may have moved the message.
@@ -418,11 +436,10 @@ final class TransactionEnd: CommitWaiter {
                 let warmEntry = classic.warmed(currentEntry, from: fetch, 0)
             {
                 settlements[place].delivery.entry = warmEntry
-                if let channel = openChannel(in: node) { _ = channel.unacked.update(delivery.tag) { _ in warmEntry } }
+                if let channel = openChannel(in: node) { _ = channel.unacked.update(tag) { _ in warmEntry } }
             }
             node.later(.endTransaction(self))
         }
-        return .reading
     }
 
     /// The current entry of a delivery that waits for the commit. While the channel is open, the channel has it.
@@ -450,7 +467,7 @@ final class TransactionEnd: CommitWaiter {
     /// Adds a message that went into an outbox to the participant's manifest. The commit waits until the participant
     /// has the message, unless it is a dead letter, which the client did not publish.
     func post(_ message: OutboxMessage, to outbox: TransactionOutbox, isDeadLetter: Bool = false) {
-        let place = post(to: outbox, isAwaited: !isDeadLetter)
+        let place = indexOfPost(to: outbox, isAwaited: !isDeadLetter)
         posts[place].manifest.add(message)
         if isDeadLetter { posts[place].deadLetterBytes += outbox.byteCount(of: message) }
     }
@@ -458,7 +475,7 @@ final class TransactionEnd: CommitWaiter {
     /// The index in `posts` of a participant's part, which is added if there is none. Dead letters go into separate
     /// parts. They do not count towards the transaction's size limit, so they are split over several parts if they are
     /// large.
-    private func post(to outbox: TransactionOutbox, isAwaited: Bool = true) -> Int {
+    private func indexOfPost(to outbox: TransactionOutbox, isAwaited: Bool = true) -> Int {
         let existingPlace = posts.lastIndex {
             $0.outbox === outbox && $0.isAwaited == isAwaited && $0.deadLetterBytes < Limits.rolledForwardBytes
         }
@@ -470,12 +487,12 @@ final class TransactionEnd: CommitWaiter {
     /// Writes the commit's last records: the parts for other participants, and which transactions are applied here.
     private func writeFinalRecords(in node: Node) {
         guard isCommit else { return }
-        for part in preparation?.parts ?? [] {
-            guard let queue = node.quorum.queue(part.queue), !queue.isDeleted else { continue }
-            let outbox = node.rollForward.outbox(for: .queue(part.queue), in: node)
-            let place = post(to: outbox)
-            posts[place].manifest.settle(part.name, part.settlement)
-        }
+        addPreparedSettlementsToPosts(in: node)
+        writePostsToOutboxes()
+        if let inbox, let mark = marks.last { inbox.write(mark.transaction, in: node) }
+    }
+
+    private func writePostsToOutboxes() {
         for place in posts.indices {
             // If the transaction came from another node, do not wait for the messages that are passed on from here,
             // because that would delay the node's next transactions. Report the commit to that node as incomplete
@@ -486,7 +503,16 @@ final class TransactionEnd: CommitWaiter {
             if isRepeated { post.outbox.repeatsUpTo = posts[place].number }
             if isAwaited { pendingParts += 1 } else if post.isAwaited { isIncomplete = true }
         }
-        if let inbox, let mark = marks.last { inbox.write(mark.transaction, in: node) }
+    }
+
+    /// Adds to each quorum queue's part how it must settle the deliveries that it holds for this commit.
+    private func addPreparedSettlementsToPosts(in node: Node) {
+        for part in preparation?.parts ?? [] {
+            guard let queue = node.quorum.queue(part.queue), !queue.isDeleted else { continue }
+            let outbox = node.rollForward.outbox(for: .queue(part.queue), in: node)
+            let place = indexOfPost(to: outbox)
+            posts[place].manifest.settle(part.name, part.settlement)
+        }
     }
 
     /// Makes the commit wait until the mirrors of the changed queues have the changes too.
@@ -522,17 +548,19 @@ final class TransactionEnd: CommitWaiter {
             forward(settlementsToForward.removeFirst(), on: channel, in: node)
         }
         guard settlementsToForward.isEmpty else { return false }
-        if let channel {
-            for queue in forwardedTo {
-                let answersLater = queue.commit(self, of: channel)
-                if answersLater { pendingParts += 1 }
-            }
-        }
+        if let channel { commitForwardedSettlements(of: channel) }
         forwardedTo = []
         phase = .awaitingParts
         releaseRelays()
         answerIfDone(in: node)
         return true
+    }
+
+    private func commitForwardedSettlements(of channel: Channel) {
+        for queue in forwardedTo {
+            let answersLater = queue.commit(self, of: channel)
+            if answersLater { pendingParts += 1 }
+        }
     }
 
     private func forward(_ pending: PendingSettlement, on channel: Channel?, in node: Node) {

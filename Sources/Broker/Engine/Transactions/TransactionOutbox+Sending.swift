@@ -58,7 +58,7 @@ extension TransactionOutbox {
     }
 
     /// The relay and the channel to the home; nil while it cannot be reached.
-    private func connect(to home: UInt32) -> (Relay, RelayChannel)? {
+    private func connect(to home: UInt32) -> (relay: Relay, channel: RelayChannel)? {
         if let relay, let channel, !relay.isOver, !channel.isClosing { return (relay, channel) }
         guard let relay = node.cluster?.relays.open(for: self, to: home) else { return nil }
         let channel = relay.openForControl()
@@ -95,23 +95,22 @@ extension TransactionOutbox {
         phase = .sent
         queue.enqueue(for: self) { batch in
             batch.transactions { batch in
-                for step in steps {
-                    if case .settlement(let name, let how, let transaction) = step {
-                        batch.add(transaction, settling: name, how)
-                    }
-                    guard case .message(let message, let transaction) = step,
-                        let entry = messages.entry(message.sequence)
-                    else { continue }
-                    _ = node.store.withJournaledBytes(of: entry.record) {
-                        batch.add(
-                            QuorumOutboxItem(
-                                transaction: transaction, isPersistent: message.isPersistent,
-                                lifetime: message.lifetime,
-                                isDeadLetter: message.isDeadLetter),
-                            $0)
-                    }
-                }
+                for step in steps { add(step, to: &batch) }
             }
+        }
+    }
+
+    private func add(_ step: Step, to batch: inout QuorumBatch) {
+        switch step {
+        case .settlement(let name, let how, let transaction): batch.add(transaction, settling: name, how)
+        case .message(let message, let transaction):
+            guard let entry = messages.entry(message.sequence) else { return }
+            let item = QuorumOutboxItem(
+                transaction: transaction, isPersistent: message.isPersistent, lifetime: message.lifetime,
+                isDeadLetter: message.isDeadLetter)
+            _ = node.store.withJournaledBytes(of: entry.record) { batch.add(item, $0) }
+        // Each item names its transaction, so the end of a transaction needs no item.
+        case .end: break
         }
     }
 
@@ -126,14 +125,21 @@ extension TransactionOutbox {
                 gatherAgain()
                 return false
             }
-            guard entry.isChunked || Int(entry.bodyBytes) > Limits.chunkBytes else { continue }
-            let shape = node.store.shape(of: entry.record)
-            for index in 0..<shape.chunkCount {
-                let memory = node.store.bodies.chunkMemory(index, of: entry.record, shape) { [self] in
-                    $0.rollForward.note(self)
-                }
-                if memory == nil { hasAllChunks = false }
+            if !loadChunks(of: entry) { hasAllChunks = false }
+        }
+        return hasAllChunks
+    }
+
+    /// Starts to read back the chunks of a message that are not in memory. Returns true if none is missing.
+    private func loadChunks(of entry: QueueEntry) -> Bool {
+        guard entry.isChunked || Int(entry.bodyBytes) > Limits.chunkBytes else { return true }
+        var hasAllChunks = true
+        let shape = node.store.shape(of: entry.record)
+        for index in 0..<shape.chunkCount {
+            let memory = node.store.bodies.chunkMemory(index, of: entry.record, shape) { [self] node in
+                node.rollForward.note(self)
             }
+            if memory == nil { hasAllChunks = false }
         }
         return hasAllChunks
     }

@@ -84,7 +84,7 @@ final class TransactionOutbox: CommitWaiter {
     /// Writes a transaction's manifest in the current commit, and returns the transaction's number. Once the commit is
     /// durable, `isDurable` is called with it.
     func post(_ manifest: OutboxManifest, of end: TransactionEnd, isAwaited: Bool) -> UInt64 {
-        let number = write(manifest)
+        let number = writeManifest(manifest)
         waiting.append((number, end, isAwaited))
         checkedVersion = 0
         return number
@@ -98,12 +98,13 @@ final class TransactionOutbox: CommitWaiter {
 
     /// Writes the manifest of this tick's dead letters, in the same batch as their removal from their queues.
     func postDeadLetters() {
-        let number = write(deadLetters)
+        let number = writeManifest(deadLetters)
         deadLetters = OutboxManifest()
         node.store.whenDurable(.posted(self, number))
     }
 
-    private func write(_ manifest: OutboxManifest) -> UInt64 {
+    /// Writes a manifest to the journal under a new transaction number, and returns that number.
+    private func writeManifest(_ manifest: OutboxManifest) -> UInt64 {
         // The participant ignores numbers that it has seen. The clock keeps new numbers above old ones even if the
         // journal was lost.
         let wallMicroseconds = node.wallMilliseconds * 1_000
@@ -135,7 +136,7 @@ final class TransactionOutbox: CommitWaiter {
     func proceed() {
         guard !isFetching, node.isServing, node.store.failure == nil, !node.isShuttingDown else { return }
         if steps.isEmpty {
-            let hasSteps = gather()
+            let hasSteps = gatherSteps()
             guard hasSteps else { return endIfUnused() }
         }
         switch phase {
@@ -145,7 +146,7 @@ final class TransactionOutbox: CommitWaiter {
             case .queue(let id): send(toQuorumQueue: id)
             }
         case .sent: return
-        case .settling(let next): settle(from: next)
+        case .settling(let next): removeSentMessages(from: next)
         }
     }
 
@@ -158,7 +159,7 @@ final class TransactionOutbox: CommitWaiter {
     }
 
     /// Collects the steps of the next durable transactions. Returns false if there are none yet.
-    private func gather() -> Bool {
+    private func gatherSteps() -> Bool {
         phase = .sending(next: 0)
         var bytes = 0
         var place = manifests.ready.firstPlace(from: lastStored + 1) { $0.sequence }
@@ -176,18 +177,25 @@ final class TransactionOutbox: CommitWaiter {
                 node.store.fail(StorageError("the record of a transaction makes no sense"))
                 return false
             }
-            for item in items {
-                switch item {
-                case .message(let message):
-                    steps.append(.message(message, of: manifest.sequence))
-                    bytes += byteCount(of: message)
-                case .settlement(let name, let how): steps.append(.settlement(name, how, of: manifest.sequence))
-                }
-            }
-            steps.append(.end(manifest.sequence))
+            bytes += appendSteps(for: items, of: manifest.sequence)
             place += 1
         }
         return !steps.isEmpty
+    }
+
+    /// Adds the steps of one transaction, and returns the size of its messages in bytes.
+    private func appendSteps(for items: [OutboxManifest.Item], of transaction: UInt64) -> Int {
+        var bytes = 0
+        for item in items {
+            switch item {
+            case .message(let message):
+                steps.append(.message(message, of: transaction))
+                bytes += byteCount(of: message)
+            case .settlement(let name, let how): steps.append(.settlement(name, how, of: transaction))
+            }
+        }
+        steps.append(.end(transaction))
+        return bytes
     }
 
     /// Forgets the steps, which must be gathered again.
@@ -326,7 +334,7 @@ final class TransactionOutbox: CommitWaiter {
     }
 
     /// Removes the messages that have been sent, in slices.
-    private func settle(from first: Int) {
+    private func removeSentMessages(from first: Int) {
         let end = min(steps.count, first + node.slice(Limits.sliceEntries))
         for step in steps[first..<end] {
             // Transient messages are gone after a restart.
@@ -341,14 +349,17 @@ final class TransactionOutbox: CommitWaiter {
             phase = .settling(next: end)
             return
         }
-        // Remove a manifest after its messages. Keep the newest manifest, because it records the last transaction
-        // number.
+        removeStoredManifests()
+        steps = []
+    }
+
+    /// Removes the manifests of stored transactions whose messages are gone. Keeps the newest manifest, because it
+    /// records the last transaction number.
+    private func removeStoredManifests() {
         while manifests.readyCount > 1, let manifest = manifests.firstEntry, manifest.sequence <= lastStored {
-            let hasMessagesLeft = messages.firstEntry.map { $0.sequence <= manifest.sequence } ?? false
-            if hasMessagesLeft { break }
+            if let oldestMessage = messages.firstEntry, oldestMessage.sequence <= manifest.sequence { return }
             dropFirst(of: manifests)
         }
-        steps = []
     }
 
     private func dropFirst(of queue: ClassicQueue) {

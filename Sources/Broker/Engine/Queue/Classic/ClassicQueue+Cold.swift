@@ -45,22 +45,37 @@ extension ClassicQueue {
             // Check again, because the read may have completed synchronously.
             return firstEntry?.isCold == false
         }
-        // Read ahead once the checked messages at the head amount to less than half a run.
         reading.untilCheck -= 1
-        let isDue: Bool
-        if sorted.isEmpty {
-            let halfRun = UInt64(reading.runLength / 2)
-            isDue = reading.checkedUpTo < head.sequence + halfRun
-        } else {
-            // The sequences in `sorted` may have gaps, so count the messages taken instead.
-            isDue = reading.untilCheck < 0
-        }
-        if isDue, !reading.isUnderWay { fetch(from: max(head.sequence, reading.checkedUpTo + 1)) }
+        if isReadAheadDue(head: head), !reading.isUnderWay { fetch(from: max(head.sequence, reading.checkedUpTo + 1)) }
         return true
+    }
+
+    /// Whether the checked messages at the head amount to less than half a run.
+    private func isReadAheadDue(head: QueueEntry) -> Bool {
+        // The sequences in `sorted` may have gaps, so count the messages taken instead.
+        guard sorted.isEmpty else { return reading.untilCheck < 0 }
+        let halfRun = UInt64(reading.runLength / 2)
+        return reading.checkedUpTo < head.sequence + halfRun
     }
 
     /// Reads back the next run of cold messages: first those in `sorted`, then those in `ready` from `sequence` on.
     private func fetch(from sequence: UInt64) {
+        let (coldEntries, bytes) = collectColdRun(from: sequence)
+        // Check again after half of this run. A run has fewer messages than `runLength` if it reached the byte limit.
+        let actualRunLength = bytes < Limits.fetchedBytes ? reading.runLength : coldEntries.count
+        reading.untilCheck = actualRunLength / 2
+        guard !coldEntries.isEmpty else { return }
+        reading.runLength = min(reading.runLength * 2, Limits.fetchedMost)
+        reading.isUnderWay = true
+        fetch(coldEntries) { [self] fetch in
+            reading.isUnderWay = false
+            for (index, entry) in coldEntries.enumerated() { warm(entry, from: fetch, index) }
+            resumeAfterFetch()
+        }
+    }
+
+    /// Collects the cold messages of the next run and the size of their bodies. Advances `reading.checkedUpTo`.
+    private func collectColdRun(from sequence: UInt64) -> (entries: [QueueEntry], bytes: Int) {
         var coldEntries: [QueueEntry] = []
         var bytes = 0
         /// Adds a message to the run if it is cold. Returns false if the run is already full.
@@ -80,17 +95,7 @@ extension ClassicQueue {
             while place < end, add(ready[place]) { place += 1 }
             if place > 0 { reading.checkedUpTo = max(reading.checkedUpTo, ready[place - 1].sequence) }
         }
-        // Check again after half of this run. A run has fewer messages than `runLength` if it reached the byte limit.
-        let actualRunLength = bytes < Limits.fetchedBytes ? reading.runLength : coldEntries.count
-        reading.untilCheck = actualRunLength / 2
-        guard !coldEntries.isEmpty else { return }
-        reading.runLength = min(reading.runLength * 2, Limits.fetchedMost)
-        reading.isUnderWay = true
-        fetch(coldEntries) { [self] fetch in
-            reading.isUnderWay = false
-            for (index, entry) in coldEntries.enumerated() { warm(entry, from: fetch, index) }
-            fetched()
-        }
+        return (coldEntries, bytes)
     }
 
     /// Reads the records of cold messages from the journal. `completed` is called even if the queue is deleted
@@ -144,7 +149,7 @@ extension ClassicQueue {
     }
 
     /// Resumes dead-lettering and deliveries after a read.
-    private func fetched() {
+    private func resumeAfterFetch() {
         if coldReady == 0 { reading.runLength = Limits.fetchedFirst }
         if queue.deadLetters != nil || !rejected.isEmpty, !queue.isDeleted { resumeDeadLettering() }
         resumeDeliveries()

@@ -122,6 +122,29 @@ extension ClassicQueue {
     /// Reads back the next cold rejected messages, one run at a time.
     private func fetchRejected() {
         guard !deadLettering.isFetching else { return }
+        let coldEntries = nextColdRejected()
+        deadLettering.isFetching = true
+        fetch(coldEntries) { [self] fetch in
+            deadLettering.isFetching = false
+            guard !queue.isDeleted else { return dropRejected() }
+            warmRejected(coldEntries, from: fetch)
+            deadLetterRejected()
+        }
+    }
+
+    /// Replaces cold rejected messages with those that were read back.
+    private func warmRejected(_ coldEntries: [QueueEntry], from fetch: JournalFetch) {
+        for (index, requestedEntry) in coldEntries.enumerated() {
+            _ = rejected.update(requestedEntry.sequence) { [self] entry in
+                // The journal may have moved the message meanwhile.
+                guard entry.isCold, entry.location == requestedEntry.location else { return nil }
+                return warmed(entry, from: fetch, index)
+            }
+        }
+    }
+
+    /// The cold messages among the next rejected ones, as many as one read may fetch.
+    private func nextColdRejected() -> [QueueEntry] {
         var coldEntries: [QueueEntry] = []
         var bytes = 0
         _ = rejected.visit(limit: node.slice(Limits.deadLettersPerTick)) { entry in
@@ -132,19 +155,7 @@ extension ClassicQueue {
             }
             return true
         }
-        deadLettering.isFetching = true
-        fetch(coldEntries) { [self] fetch in
-            deadLettering.isFetching = false
-            guard !queue.isDeleted else { return dropRejected() }
-            for (index, requestedEntry) in coldEntries.enumerated() {
-                _ = rejected.update(requestedEntry.sequence) { [self] entry in
-                    // The journal may have moved the message meanwhile.
-                    guard entry.isCold, entry.location == requestedEntry.location else { return nil }
-                    return warmed(entry, from: fetch, index)
-                }
-            }
-            deadLetterRejected()
-        }
+        return coldEntries
     }
 
     /// Drops the waiting rejected messages: the queue is deleted, or another node leads it now.

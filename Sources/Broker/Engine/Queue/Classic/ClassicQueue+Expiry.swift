@@ -10,26 +10,35 @@ extension ClassicQueue {
         let expiryCutoff = node.now.nanoseconds + (includingNow ? 1 : 0)
         while let expiry = firstExpiry, expiry < expiryCutoff {
             // A message that was still valid when it arrived for a waiting consumer is delivered, not dropped.
-            let isForConsumer = arrivalForConsumer.map { $0.nanoseconds <= expiry } ?? false
+            let isForConsumer = wasValidOnArrivalForConsumer(expiry: expiry)
             guard budget > 0, !isForConsumer else {
                 // Check again in the next tick.
-                watch(until: Instant(nanoseconds: node.now.nanoseconds + 1))
+                setExpiryTimer(at: Instant(nanoseconds: node.now.nanoseconds + 1))
                 return isForConsumer
             }
             budget -= 1
-            // Nothing may be dead-lettered until the limits are final, which can take long during an import of
-            // definitions. Set this expired message aside, so that it does not block deliveries until the messages
-            // behind it expire too.
-            if rotation.activeCount > 0, !node.areLimitsFinal, let entry = removeFirst() {
-                deadLettering.expired.insert(entry.sequence)
-                deadLetterLater(entry)
-                continue
-            }
+            if setExpiredHeadAside() { continue }
             guard canDropHead() else { return false }
             if let entry = removeFirst() { node.deadLetter(entry, of: queue, .expired) }
         }
         if readyCount == 0 { hasExpiring = false } else { watchHead() }
         return true
+    }
+
+    /// Moves the expired first message out of the consumers' way if the limits are not final. Returns whether it did.
+    ///
+    /// Nothing may be dead-lettered until the limits are final, which can take long during an import of definitions.
+    /// The message would otherwise block deliveries until the messages behind it expire too.
+    private func setExpiredHeadAside() -> Bool {
+        guard rotation.activeCount > 0, !node.areLimitsFinal, let entry = removeFirst() else { return false }
+        deadLettering.expired.insert(entry.sequence)
+        deadLetterLater(entry)
+        return true
+    }
+
+    private func wasValidOnArrivalForConsumer(expiry: UInt64) -> Bool {
+        guard let arrivalForConsumer else { return false }
+        return arrivalForConsumer.nanoseconds <= expiry
     }
 
     private var firstExpiry: UInt64? { firstEntry?.expiry }
@@ -46,12 +55,12 @@ extension ClassicQueue {
     func watchHead() {
         guard let expiry = firstExpiry, expiry != QueueEntry.never else { return }
         // A message counts as expired only after its expiry time has passed.
-        watch(until: Instant(nanoseconds: expiry &+ 1))
+        setExpiryTimer(at: Instant(nanoseconds: expiry &+ 1))
     }
 
     /// Sets an expiry timer, unless an earlier one is set. A later timer that this one replaces still fires, but finds
     /// nothing to do.
-    private func watch(until deadline: Instant) {
+    private func setExpiryTimer(at deadline: Instant) {
         if let currentDeadline = watchedExpiry, currentDeadline <= deadline { return }
         watchedExpiry = deadline
         node.watch(queue, until: deadline)

@@ -12,22 +12,33 @@ extension ClassicQueue {
     /// be stuck.
     func catchUp(before pending: PendingRequest, budget: inout Int) -> Bool {
         deliverWaiting(budget: &budget)
-        let readyBefore = readyCount
-        if hasExpiring { _ = dropExpired() }
-        budget -= max(0, readyBefore - readyCount)
-        if isNotedOverLength { _ = dropHead(budget: &budget) }
-        if !mustDropHead(through: .max) { deadLettering.isBehind = false }
+        dropExpiredAndSurplus(budget: &budget)
         switch pending.request {
         // A deletion waits for dead letters by its own rule; see `mustWait`.
         case .deleteQueue, .cancel: return true
         default: break
         }
+        return !postponeIfHeadMustBeDropped(pending)
+    }
+
+    /// Drops the messages at the head that have expired or exceed the length limit, and subtracts them from `budget`.
+    private func dropExpiredAndSurplus(budget: inout Int) {
+        let readyBefore = readyCount
+        if hasExpiring { _ = dropExpired() }
+        budget -= max(0, readyBefore - readyCount)
+        if isNotedOverLength { _ = dropHead(budget: &budget) }
+        if !mustDropHead(through: .max) { deadLettering.isBehind = false }
+    }
+
+    /// Postpones a request while messages that arrived before it are still to be dropped, unless it has waited too
+    /// long. Returns whether it was postponed.
+    private func postponeIfHeadMustBeDropped(_ pending: PendingRequest) -> Bool {
         let wait = pending.wait ?? (lastArrival, node.now.advanced(milliseconds: Limits.catchUpMilliseconds))
         let shouldWait = mustDropHead(through: wait.arrival) && !deadLettering.isBehind && node.store.failure == nil
-        guard shouldWait else { return true }
+        guard shouldWait else { return false }
         guard node.now < wait.deadline else {
             deadLettering.isBehind = true
-            return true
+            return false
         }
         var postponedRequest = pending
         postponedRequest.wait = wait
@@ -38,7 +49,7 @@ extension ClassicQueue {
             queue.postpone(postponedRequest)
             retryDeadLetteringLater()
         }
-        return false
+        return true
     }
 
     /// See `Queue.carryOut`.

@@ -193,17 +193,20 @@ struct SortedEntries: ~Copyable {
         guard let entry = first else { return nil }
         count -= 1
         blocks[firstBlock].start += 1
-        if blocks[firstBlock].start == blocks[firstBlock].end {
-            blocks[firstBlock].entries.deallocate()
-            firstBlock += 1
-            if firstBlock == blocks.count {
-                blocks.removeAll(keepingCapacity: blocks.count <= Self.maxDeadBlocks)
-                firstBlock = 0
-            } else if firstBlock > Self.maxDeadBlocks, firstBlock > blocks.count / 2 {
-                blocks.removeFirst(firstBlock)
-                firstBlock = 0
-            }
-        }
+        if blocks[firstBlock].start == blocks[firstBlock].end { freeFirstBlock() }
         return entry
+    }
+
+    /// Frees the first block, which is empty, and compacts `blocks` if it consists mostly of freed blocks.
+    private mutating func freeFirstBlock() {
+        blocks[firstBlock].entries.deallocate()
+        firstBlock += 1
+        if firstBlock == blocks.count {
+            blocks.removeAll(keepingCapacity: blocks.count <= Self.maxDeadBlocks)
+            firstBlock = 0
+        } else if firstBlock > Self.maxDeadBlocks, firstBlock > blocks.count / 2 {
+            blocks.removeFirst(firstBlock)
+            firstBlock = 0
+        }
     }
 }

@@ -91,12 +91,7 @@ struct DeathHeader {
             var headers = try parts.headers()
             // `x-death` leaves out the keys of `BCC`: consumers must not see them.
             let copies = headers[CopyHeader.open.rawValue]?.routingKeys ?? []
-            let routingKeys = ([Array(key.routingKey)] + copies).map(FieldValue.bytes)
-            var death: FieldTable = [
-                "count": .int64(1), "reason": .string(reason.rawValue), "queue": .string(queue),
-                "time": .timestamp(seconds), "exchange": .bytes(Array(key.exchange)),
-                "routing-keys": .array(routingKeys),
-            ]
+            var death = Self.deathEntry(key: key, copies: copies, queue: queue, reason: reason, seconds: seconds)
             if let expiration = parts.expiration { death["original-expiration"] = .bytes(expiration) }
             deaths = Self.add(death, to: &headers)
             if !keepsCopies { headers[CopyHeader.open.rawValue] = nil }
@@ -109,6 +104,18 @@ struct DeathHeader {
         } catch {
             return nil
         }
+    }
+
+    /// The `x-death` entry for a message's first death in a queue for this reason.
+    private static func deathEntry(
+        key: PublishMethod, copies: [[UInt8]], queue: String, reason: DeathReason, seconds: UInt64
+    ) -> FieldTable {
+        let routingKeys = ([Array(key.routingKey)] + copies).map(FieldValue.bytes)
+        return [
+            "count": .int64(1), "reason": .string(reason.rawValue), "queue": .string(queue),
+            "time": .timestamp(seconds), "exchange": .bytes(Array(key.exchange)),
+            "routing-keys": .array(routingKeys),
+        ]
     }
 
     /// Whether dead-lettering to a queue would be a cycle: the message was dead-lettered from that queue before, and no
@@ -129,14 +136,7 @@ struct DeathHeader {
         var deaths: [FieldTable]
         switch headers[list] {
         case .array(let values)?:
-            var otherDeaths = grouped(values)
-            var death = death
-            if let place = otherDeaths.firstIndex(where: { isSame($0, death) }) {
-                death = otherDeaths.remove(at: place)
-                death["count"] = .int64((death["count"]?.integer ?? 1) &+ 1)
-            }
-            death.sort()
-            deaths = [death] + otherDeaths
+            deaths = merging(death, into: values)
         case nil:
             headers["x-first-death-reason"] = death["reason"]
             headers["x-first-death-queue"] = death["queue"]
@@ -151,7 +151,20 @@ struct DeathHeader {
         return deaths
     }
 
-    private static func isSame(_ left: FieldTable, _ right: FieldTable) -> Bool {
+    /// The list of deaths with a new one in front. A death with the same queue and reason is counted up and moved there
+    /// instead.
+    private static func merging(_ death: FieldTable, into values: [FieldValue]) -> [FieldTable] {
+        var otherDeaths = grouped(values)
+        var death = death
+        if let place = otherDeaths.firstIndex(where: { haveSameQueueAndReason($0, death) }) {
+            death = otherDeaths.remove(at: place)
+            death["count"] = .int64((death["count"]?.integer ?? 1) &+ 1)
+        }
+        death.sort()
+        return [death] + otherDeaths
+    }
+
+    private static func haveSameQueueAndReason(_ left: FieldTable, _ right: FieldTable) -> Bool {
         left["queue"] == right["queue"] && left["reason"] == right["reason"]
     }
 

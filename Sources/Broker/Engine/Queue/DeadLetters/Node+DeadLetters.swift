@@ -41,7 +41,9 @@ extension Node {
     /// (`areLimitsFinal`), and the disk and the other nodes are keeping up. A slow quorum queue does not pause
     /// dead-lettering, because its outbox sends one batch at a time and keeps the rest on disk.
     var mayDeadLetter: Bool {
-        !deadLetters.isTickFull && areLimitsFinal && !isDiskBehind && !(cluster?.relays.isControlBackedUp ?? false)
+        guard !deadLetters.isTickFull, areLimitsFinal, !isDiskBehind else { return false }
+        guard let cluster else { return true }
+        return !cluster.relays.isControlBackedUp
     }
 
     /// When to check again whether messages may be dropped or dead-lettered.
@@ -77,18 +79,21 @@ extension Node {
     func deadLetter(_ entry: QueueEntry, of queue: Queue, _ reason: DeathReason) {
         var awaitedLetter: Publish?
         if let target = queue.deadLetters, !entry.isCold {
-            // Move the body's chunks instead of copying them only if nothing else can need them. Another open commit
-            // may have settled the message in other queues, and a crash could undo that.
-            let ownCommitCount = store.currentCommit == nil ? 0 : 1
-            let hasOtherCommits = store.openCommits > ownCommitCount
-            let mayMoveChunks = store.memory.references(to: entry.record) == 1 && !hasOtherCommits
             awaitedLetter = publishDeadLetter(
-                entry.record, of: queue, to: target, reason, movingChunks: mayMoveChunks,
+                entry.record, of: queue, to: target, reason, movingChunks: mayMoveChunks(of: entry),
                 isAwaited: queue.mirrorLeader != nil
             )
         }
         drop(entry, of: queue)
         if let awaitedLetter { queue.mirrorLeader?.deadLettered(entry, as: awaitedLetter) }
+    }
+
+    /// Whether a body's chunks may be moved to the dead letter instead of copied, because nothing else can need them.
+    private func mayMoveChunks(of entry: QueueEntry) -> Bool {
+        // Another open commit may have settled the message in other queues, and a crash could undo that.
+        let ownCommitCount = store.currentCommit == nil ? 0 : 1
+        let hasOtherCommits = store.openCommits > ownCommitCount
+        return store.memory.references(to: entry.record) == 1 && !hasOtherCommits
     }
 
     /// Handles a message that a client rejected without requeueing.
@@ -120,6 +125,11 @@ extension Node {
             return
         }
         // A refused dead letter can cause further refusals without end, so deeper ones wait for a later tick.
+        postponeRefused(record, by: queue)
+    }
+
+    /// Keeps a refused message to be dead-lettered in a later tick, or drops it if too many are waiting.
+    private func postponeRefused(_ record: RecordPosition, by queue: Queue) {
         guard deadLetters.refused.count < Limits.refusedDeadLetters else {
             return statistics.messages.dropUnroutable &+= 1
         }
@@ -172,7 +182,8 @@ extension Node {
     ) -> Publish? {
         let bytes = store.memory.bytes(of: record)
         let shape = MessageRecord.shape(of: bytes)
-        guard let letter = letter(UnsafeRawPointer(bytes), shape, of: queue, to: target, reason), letter.isRouted
+        guard let letter = rewriteAsDeadLetter(UnsafeRawPointer(bytes), shape, of: queue, to: target, reason),
+            letter.isRouted
         else { return nil }
         let newRecord = store.allocate(key: letter.key, header: letter.header.bytes, bodyBytes: shape.bodyBytes)
         if shape.isChunked, movingChunks {
@@ -217,7 +228,7 @@ extension Node {
         let hasExchange = queue.virtualHost.exchanges[String(decoding: target.exchange, as: UTF8.self)] != nil
         if !hasExchange, keeps([]) { return .kept }
         // Do not keep a dead letter that cannot be encoded, because it would wait forever.
-        guard let letter = letter(start, shape, of: queue, to: target, reason) else { return .gone }
+        guard let letter = rewriteAsDeadLetter(start, shape, of: queue, to: target, reason) else { return .gone }
         guard !keeps(letter.queues) else { return .kept }
         guard letter.isRouted else { return .gone }
         let newRecord = store.allocate(key: letter.key, header: letter.header.bytes, bodyBytes: shape.bodyBytes)
@@ -245,7 +256,7 @@ extension Node {
 
     /// Rewrites and routes a message as a dead letter. Returns nil if the exchange does not exist or the dead letter
     /// cannot be encoded.
-    private func letter(
+    private func rewriteAsDeadLetter(
         _ record: UnsafeRawPointer, _ shape: MessageRecord.Shape, of queue: Queue, to target: DeadLetterTarget,
         _ reason: DeathReason
     ) -> RewrittenMessage? {
@@ -271,13 +282,19 @@ extension Node {
             return nil
         }
         let route = routeWithoutCopies.including(header.copies, header: header.bytes)
-        var queues = header.bytes.withUnsafeBytes { route.queues(for: $0) }
-        if reason != .rejected { queues.removeAll { header.isCycle($0.name) } }
+        let queues = targetQueues(of: route, header: header, reason)
         // Count the queue entries against the budget too, because a dead letter may go to very many queues.
         deadLetters.bytes -= queues.count * MemoryLayout<QueueEntry>.stride
         let persistentDeliveryMode: UInt8 = 2
         return RewrittenMessage(
             key: key + header.blindCopies.shortStrings, header: header, route: route, queues: queues,
             isPersistent: scan.deliveryMode == persistentDeliveryMode)
+    }
+
+    /// The queues that a dead letter is routed to, without those that would close a cycle.
+    private func targetQueues(of route: CachedRoute, header: DeathHeader, _ reason: DeathReason) -> [Queue] {
+        var queues = header.bytes.withUnsafeBytes { route.queues(for: $0) }
+        if reason != .rejected { queues.removeAll { header.isCycle($0.name) } }
+        return queues
     }
 }

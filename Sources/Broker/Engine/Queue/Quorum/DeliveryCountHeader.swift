@@ -104,25 +104,33 @@ struct DeliveryCountHeader {
         copy(0..<Self.flagsOffset)
         writer.write((flags.uint16(.big) ?? 0) | PropertyFlags.headers.rawValue, .big)
         copy((Self.flagsOffset + Self.flagsBytes)..<place)
-        // Write the headers table: its new length, then the existing entries without any old count.
         let keptPairBytes = (pairs?.count ?? 0) - (oldCountRange?.count ?? 0)
         writer.write(UInt32(keptPairBytes + Self.pairBytes), .big)
-        var offset = place
-        if let pairs {
-            offset += Self.tableLengthBytes
-            if let oldCountRange {
-                copy(offset..<offset + oldCountRange.lowerBound)
-                copy(offset + oldCountRange.upperBound..<offset + pairs.count)
-            } else {
-                copy(offset..<offset + pairs.count)
-            }
-            offset += pairs.count
+        let tableEnd = copyOtherHeaders(using: copy)
+        writeCount(to: &writer)
+        copy(tableEnd..<header.count)
+    }
+
+    /// Passes the byte ranges of the existing headers, without any old count, to `copy`. Returns the offset at which
+    /// the properties after the headers table begin.
+    private func copyOtherHeaders(using copy: (Range<Int>) -> Void) -> Int {
+        guard let pairs else { return place }
+        let start = place + Self.tableLengthBytes
+        let end = start + pairs.count
+        if let oldCountRange {
+            copy(start..<start + oldCountRange.lowerBound)
+            copy(start + oldCountRange.upperBound..<end)
+        } else {
+            copy(start..<end)
         }
-        // Append the count to the table. The type tag "l" stands for a signed 64-bit integer.
+        return end
+    }
+
+    /// Writes the table entry for the count. The type tag "l" stands for a signed 64-bit integer.
+    private func writeCount(to writer: inout ByteWriter) {
         writer.write(UInt8(Self.name.count))
         Self.name.withUnsafeBytes { writer.write($0) }
         writer.write(UInt8(ascii: "l"))
         writer.write(Int64(count), .big)
-        copy(offset..<header.count)
     }
 }

@@ -36,16 +36,20 @@ extension Node {
     /// Starts this node's member of a queue from its records in the journal, if the node has or should have one.
     private func join(_ queue: QuorumQueue) {
         var stored = storedGroups.remove(QuorumMember.group(of: queue.queue.id))
-        let isCluster = cluster != nil
         if storedGroups.isSalvaged {
             // In a cluster this node may have been a member, and may have lost votes or entries, so it must not
             // continue with what remains. A node outside a cluster has promised nothing to other nodes, so it keeps
             // what is left.
-            guard !isCluster else {
+            guard cluster == nil else {
                 return reportDataLoss(of: queue, reason: "what it had written down is damaged or gone")
             }
             stored.salvage(beginning: queue.settings.beginning)
         }
+        startMember(of: queue, from: stored)
+    }
+
+    /// Starts the member that the records describe, or marks it as lost. Does nothing if this node never had a member.
+    private func startMember(of queue: QuorumQueue, from stored: StoredGroup) {
         let beginning = queue.settings.members.contains(number) ? queue.settings.beginning : .none
         let isFoundingMember = beginning != .none
         guard isFoundingMember || !stored.isEmpty else { return }
@@ -66,8 +70,8 @@ extension Node {
             let homeNode = queue.queue.settings.home?.node ?? number
             if isFoundingMember, homeNode == number { member.campaignIfNew() }
         } catch {
-            guard !isCluster else { return reportDataLoss(of: queue, reason: error.reason) }
-            unreadable(queue, error.reason)
+            guard cluster == nil else { return reportDataLoss(of: queue, reason: error.reason) }
+            failStore(forUnreadable: queue, reason: error.reason)
         }
     }
 
@@ -94,7 +98,7 @@ extension Node {
             member.replica.lose()
             return true
         } catch {
-            unreadable(queue, error.reason)
+            failStore(forUnreadable: queue, reason: error.reason)
             return false
         }
     }
@@ -110,7 +114,7 @@ extension Node {
                 queue: queue.queue.name, text: reason))
     }
 
-    private func unreadable(_ queue: QuorumQueue, _ reason: String) {
+    private func failStore(forUnreadable queue: QuorumQueue, reason: String) {
         store.fail(
             StorageError(
                 "queue '\(queue.queue.name)' in vhost '\(queue.queue.virtualHost.name)': \(reason). Restore the directory from "
@@ -125,20 +129,14 @@ extension Node {
             let newMember = try add(queue, as: member, beginning: .none, StoredGroup())
             newMember.replica.journalBeginning()
         } catch {
-            unreadable(queue, error.reason)
+            failStore(forUnreadable: queue, reason: error.reason)
         }
     }
 
     /// Chooses the nodes for the members of a new queue: first the node that declares it, then nodes that are up, and
     /// among these the nodes with the fewest members.
     func quorumMembers(_ settings: QueueDefinition, in cluster: ClusterConfiguration) -> [UInt32] {
-        var memberCounts: [UInt32: Int] = [:]
-        for host in topology.sortedVirtualHosts {
-            // order-free: a sum
-            for queue in host.queuesByName.values {
-                for member in queue.settings.members { memberCounts[member, default: 0] += 1 }
-            }
-        }
+        let memberCounts = memberCountsByNode()
         /// Nodes with a lower rank are chosen first. The node's number breaks ties.
         func rank(_ node: UInt32) -> (Int, Int, Int, UInt32) {
             let declaringRank = node == cluster.node ? 0 : 1
@@ -148,6 +146,18 @@ extension Node {
         let rankedNodes = (1...UInt32(cluster.names.count)).sorted { rank($0) < rank($1) }
         let groupSize = max(1, QuorumSettings.groupSize(settings.arguments))
         return rankedNodes.prefix(groupSize).sorted()
+    }
+
+    /// How many quorum queues have one of their initial members on each node.
+    private func memberCountsByNode() -> [UInt32: Int] {
+        var memberCounts: [UInt32: Int] = [:]
+        for host in topology.sortedVirtualHosts {
+            // order-free: the members are only counted.
+            for queue in host.queuesByName.values {
+                for member in queue.settings.members { memberCounts[member, default: 0] += 1 }
+            }
+        }
+        return memberCounts
     }
 }
 

@@ -57,7 +57,7 @@ extension QuorumMember {
         else { return }
         deadLettering.isWaiting = true
         // Do this after the group's flush, because a dead letter may go into the log of this very queue.
-        let handOver = inThisTerm { (member, _: Void) in member.handOverSome() }
+        let handOver = inThisTerm { (member, _: Void) in member.handOverNextDeadLetters() }
         node.later(
             .control { _ in
                 handOver(())
@@ -79,7 +79,7 @@ extension QuorumMember {
         return { [weak self] value in if let self, replica.group.term == term { work(self, value) } }
     }
 
-    private func handOverSome() {
+    private func handOverNextDeadLetters() {
         guard let quorum = node.quorum.queue(queue), !quorum.isDeleted, !node.isShuttingDown else { return }
         guard node.mayDeadLetter else {
             let resume = inThisTerm { (member, _: Void) in member.resumeHandover() }
@@ -92,7 +92,7 @@ extension QuorumMember {
         }
         guard !waitingNumbers.isEmpty else { return resumeHandover() }
         // Use the queue's current limits, because those in the state machine may be out of date.
-        if quorum.limits.keepsDeadLetters { offer(from: quorum) } else { commit(from: quorum) }
+        if quorum.limits.keepsDeadLetters { offerDeadLetters(from: quorum) } else { commitDeadLetters(from: quorum) }
     }
 
     /// Builds dead letter `number` with its new routing key and headers; see `Node.deadLetter(ofDropped:)`.
@@ -112,7 +112,7 @@ extension QuorumMember {
     // MARK: At most once
 
     /// Publishes the next dead letters in one transaction of this node.
-    private func commit(from quorum: QuorumQueue) {
+    private func commitDeadLetters(from quorum: QuorumQueue) {
         var transaction = Transaction()
         var lastNumber = deadLettering.arrived
         for number in waitingNumbers.prefix(node.slice(Limits.sliceEntries)) {
@@ -133,11 +133,11 @@ extension QuorumMember {
     // MARK: At least once
 
     /// Offers the next dead letters to the queues that do not have them yet, and continues when all have answered.
-    private func offer(from quorum: QuorumQueue) {
+    private func offerDeadLetters(from quorum: QuorumQueue) {
         let offer = DeadLetterOffer(from: waitingNumbers.lowerBound)
         let countAnswer = inThisTerm { (member, _: Void) in
             offer.pendingAnswers -= 1
-            if offer.pendingAnswers == 0 { member.offered(offer.numbers, firstRefused: offer.firstRefused) }
+            if offer.pendingAnswers == 0 { member.offerEnded(offer.numbers, firstRefused: offer.firstRefused) }
         }
         for number in waitingNumbers.prefix(deadLettering.window) {
             guard node.mayDeadLetter else { break }
@@ -169,7 +169,8 @@ extension QuorumMember {
 
     /// Whether a target queue has accepted a dead letter in an earlier offer.
     private func isAccepted(_ number: UInt64, by target: Queue) -> Bool {
-        deadLettering.takenBy[number]?.contains(target.id) == true
+        guard let acceptingQueueIDs = deadLettering.takenBy[number] else { return false }
+        return acceptingQueueIDs.contains(target.id)
     }
 
     /// Publishes a dead letter to the target queues that have not accepted it yet. Calls `completed` when all of them
@@ -195,7 +196,7 @@ extension QuorumMember {
 
     /// Called when all target queues have answered an offer. If none refused, doubles the window. Otherwise shrinks the
     /// window and retries after a growing pause.
-    private func offered(_ numbers: Range<UInt64>, firstRefused: UInt64) {
+    private func offerEnded(_ numbers: Range<UInt64>, firstRefused: UInt64) {
         let arrivedNumbers = numbers.prefix { $0 < firstRefused }
         if !arrivedNumbers.isEmpty { deadLettering.pause = 0 }
         let areAllAccepted = firstRefused == .max
@@ -204,20 +205,26 @@ extension QuorumMember {
             return haveArrived(upTo: numbers.upperBound - 1)
         }
         deadLettering.window = max(arrivedNumbers.count, 1)
+        scheduleNextOffer()
+        haveArrived(upTo: firstRefused - 1)
+    }
+
+    /// Sets the time of the next offer, after twice the previous pause. Reports the queue once the pause is at its
+    /// maximum.
+    private func scheduleNextOffer() {
         let doubledPause = max(2 * deadLettering.pause, 1)
         deadLettering.pause = min(doubledPause, Limits.keptDeadLetterMilliseconds)
         deadLettering.retryAt = node.now.advanced(milliseconds: deadLettering.pause).nanoseconds
         if deadLettering.pause == Limits.keptDeadLetterMilliseconds, let sourceQueue = node.queue(id: queue) {
             node.report(.keepsDeadLetters(queue: sourceQueue.name, vhost: sourceQueue.virtualHost.name))
         }
-        haveArrived(upTo: firstRefused - 1)
     }
 
     // MARK: Progress
 
     private func haveArrived(upTo number: UInt64) {
         deadLettering.arrived = max(deadLettering.arrived, number)
-        deadLettering.takenBy = deadLettering.takenBy.filter { $0.key > number }  // order-free: each by itself
+        deadLettering.takenBy = deadLettering.takenBy.filter { $0.key > number }  // order-free: it stays a dictionary.
         resumeHandover()
     }
 
@@ -259,11 +266,7 @@ extension Node {
         let route = CachedRoute(
             key: letter.route.key, virtualHost: letter.route.virtualHost, exchange: letter.route.exchange,
             queues: letter.queues, dependsOnHeaders: false, version: topology.version, kind: .keptDeadLetter)
-        // A publish gets one answer for all its queues. Local queues accept or refuse the message together, so they
-        // share one publish. Every other queue gets a publish of its own.
-        let localQueues = letter.queues.filter(\.isLocal)
-        var groups = localQueues.isEmpty ? [] : [localQueues]
-        for queue in letter.queues where !queue.isLocal { groups.append([queue]) }
+        let groups = publishGroups(of: letter.queues)
         var acceptingQueues: [Queue] = []
         var pendingAnswers = groups.count
         for queues in groups {
@@ -277,5 +280,14 @@ extension Node {
         }
         if let record = letter.message.record { store.release(record) }
         if groups.isEmpty { completed([]) }
+    }
+
+    /// Groups queues by the publish that they get. A publish gets one answer for all its queues. Local queues accept or
+    /// refuse the message together, so they share one publish. Every other queue gets a publish of its own.
+    private func publishGroups(of queues: [Queue]) -> [[Queue]] {
+        let localQueues = queues.filter(\.isLocal)
+        var groups = localQueues.isEmpty ? [] : [localQueues]
+        for queue in queues where !queue.isLocal { groups.append([queue]) }
+        return groups
     }
 }

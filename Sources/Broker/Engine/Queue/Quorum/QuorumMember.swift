@@ -124,7 +124,7 @@ final class QuorumMember: ReplicatedMachine {
     /// Puts a batch into the log; false if that is not possible now.
     func propose(_ batch: [UInt8]) -> Bool {
         proposeLimits(beforeBatch: true)
-        return write(batch)
+        return stampAndPropose(batch)
     }
 
     /// The queue's limits have changed, so the leader must put the new ones into the log.
@@ -153,9 +153,7 @@ final class QuorumMember: ReplicatedMachine {
             wantedLimits.isSuspended = true
             wantedLimits.deadLetters = true
         }
-        // The machine ignores limits that come from older metadata than its current limits.
-        let isProposalOutdated = (proposedLimits?.metadataIndex ?? 0) < machine.limits.metadataIndex
-        if proposedLimitsTerm != replica.group.term || isProposalOutdated { proposedLimits = nil }
+        forgetOutdatedProposal()
         let loggedLimits = proposedLimits ?? machine.limits
         // Entries of an earlier leader that are not applied yet may have other limits.
         let mayLogDiffer = beforeBatch && proposedLimits == nil && !replica.group.hasCaughtUpAsLeader
@@ -163,18 +161,29 @@ final class QuorumMember: ReplicatedMachine {
         wantedLimits.metadataIndex = loggedLimits.metadataIndex
         guard wantedLimits != loggedLimits || mayLogDiffer else { return }
         wantedLimits.metadataIndex = metadataIndex
+        appendToLog(wantedLimits)
+    }
+
+    private func appendToLog(_ limits: QuorumLimits) {
         // Do not stamp this batch with the time. The queue's clock then stands still, so messages that have expired
         // since the last batch are dropped under the new limits.
         var batch = QuorumBatch.ofLeader()
-        batch.limit(wantedLimits)
+        batch.limit(limits)
         // If the log refuses them now, they are tried again at the next event.
         guard (try? replica.propose(batch.finish())) != nil else { return }
         proposedLimitsTerm = replica.group.term
-        proposedLimits = wantedLimits
+        proposedLimits = limits
+    }
+
+    /// Forgets the proposed limits if they may never take effect.
+    private func forgetOutdatedProposal() {
+        // The machine ignores limits that come from older metadata than its current limits.
+        let isProposalOutdated = (proposedLimits?.metadataIndex ?? 0) < machine.limits.metadataIndex
+        if proposedLimitsTerm != replica.group.term || isProposalOutdated { proposedLimits = nil }
     }
 
     /// Stamps a batch with the current time and appends it to the log. Returns false if that is not possible now.
-    private func write(_ batch: [UInt8]) -> Bool {
+    private func stampAndPropose(_ batch: [UInt8]) -> Bool {
         var batch = batch
         guard QuorumBatch.stampTime(node.wallMilliseconds, in: &batch) else { return false }
         let isAccepted = (try? replica.propose(batch)) != nil
@@ -223,7 +232,7 @@ final class QuorumMember: ReplicatedMachine {
         askAboutTransactions()
         probeIfUnused()
         processResumes()
-        emit()
+        emitEffects()
         handOverDeadLetters()
     }
 
@@ -294,20 +303,23 @@ final class QuorumMember: ReplicatedMachine {
         let requests = resumes
         resumes.removeAll()
         // Send the effects of earlier entries before the redeliveries.
-        emit()
-        for resume in requests {
-            let redelivery = machine.redeliver(
-                node: resume.node, incarnation: resume.incarnation, consumer: resume.consumer, after: resume.after,
-                limit: Limits.quorumResumed, effects: &effects)
-            emit()
-            tell(resume.node, resume.incarnation) {
-                guard redelivery != .unknown else { return $0.gone(resume.consumer) }
-                $0.resumed(resume.consumer)
-                // The node asks for the rest when the consumer has room.
-                if redelivery == .partial { $0.more(resume.consumer) }
-            }
-            sendReplies()
+        emitEffects()
+        for resume in requests { redeliver(resume) }
+    }
+
+    /// Sends a consumer its deliveries again, and tells its node whether the consumer is gone or there are more.
+    private func redeliver(_ resume: QuorumResume) {
+        let redelivery = machine.redeliver(
+            node: resume.node, incarnation: resume.incarnation, consumer: resume.consumer, after: resume.after,
+            limit: Limits.quorumResumed, effects: &effects)
+        emitEffects()
+        tell(resume.node, resume.incarnation) { reply in
+            guard redelivery != .unknown else { return reply.gone(resume.consumer) }
+            reply.resumed(resume.consumer)
+            // The node asks for the rest when the consumer has room.
+            if redelivery == .partial { reply.more(resume.consumer) }
         }
+        sendReplies()
     }
 
     // MARK: Replication
@@ -322,7 +334,7 @@ final class QuorumMember: ReplicatedMachine {
     }
 
     func applied() {
-        emit()
+        emitEffects()
         deleteIfUnused()
         guard replica.isLeader else { return }
         // An earlier leader may have put other limits into the log.
@@ -429,7 +441,7 @@ final class QuorumMember: ReplicatedMachine {
     // MARK: Effects
 
     /// Sends the effects of the applied entries if this member leads. Followers discard them.
-    private func emit() {
+    private func emitEffects() {
         guard !effects.isEmpty else { return }
         defer { effects.removeAll() }
         guard replica.isLeader else { return }
@@ -443,7 +455,7 @@ final class QuorumMember: ReplicatedMachine {
                 $0.confirmed(place.number)
             }
         }
-        // order-free: an array
+        // order-free: `effects.ended` is an array.
         for ended in effects.ended { tell(ended.node, ended.incarnation) { $0.gone(ended.consumer) } }
         emitDeliveries()
         sendReplies()
@@ -456,15 +468,12 @@ final class QuorumMember: ReplicatedMachine {
         var heldBackConsumers: [(node: UInt32, incarnation: UInt64, consumer: UInt64)] = []
         for delivery in effects.deliveries {
             if delivery.node == node.number {
-                guard delivery.incarnation == node.incarnation, let queue = node.quorum.queue(queue) else { continue }
-                effects.withBytes(of: delivery.message) {
-                    queue.receive(delivery.consumer, delivery.sequence, count: delivery.deliveryCount, $0)
-                }
+                deliverLocally(delivery)
             } else if sentBytesByNode[delivery.node, default: 0] > Limits.quorumDeliveredBytes {
-                if !heldBackConsumers.contains(where: { $0.node == delivery.node && $0.consumer == delivery.consumer })
-                {
-                    heldBackConsumers.append((delivery.node, delivery.incarnation, delivery.consumer))
+                let isListed = heldBackConsumers.contains {
+                    $0.node == delivery.node && $0.consumer == delivery.consumer
                 }
+                if !isListed { heldBackConsumers.append((delivery.node, delivery.incarnation, delivery.consumer)) }
             } else {
                 sentBytesByNode[delivery.node, default: 0] += Int(delivery.message.byteCount)
                 effects.withBytes(of: delivery.message) { bytes in
@@ -473,6 +482,15 @@ final class QuorumMember: ReplicatedMachine {
             }
         }
         for (node, incarnation, consumer) in heldBackConsumers { tell(node, incarnation) { $0.more(consumer) } }
+    }
+
+    /// Hands a delivery to a consumer of this node, unless the consumer is from before the node's restart.
+    @inline(__always)
+    private func deliverLocally(_ delivery: QuorumEffects.Delivery) {
+        guard delivery.incarnation == node.incarnation, let queue = node.quorum.queue(queue) else { return }
+        effects.withBytes(of: delivery.message) {
+            queue.receive(delivery.consumer, delivery.sequence, count: delivery.deliveryCount, $0)
+        }
     }
 
     /// Sends a reply to a node: to this node at once, to others together with the other replies of this tick.

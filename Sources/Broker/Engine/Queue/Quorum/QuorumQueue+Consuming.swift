@@ -12,24 +12,32 @@ extension QuorumQueue {
             ask(QuorumRequest(kind: .purge, origin: origin)) { $0.purge() }
         case .consume(_, let consume, let prefetch): return try attach(consume, prefetch, origin)
         case .get(_, let isAutomaticAck):
-            guard !queue.settings.hasSingleActiveConsumer else {
-                throw ProtocolException(
-                    .resourceLocked,
-                    "cannot obtain access to locked queue '\(queue.name)' in vhost '\(queue.virtualHost.name)'. "
-                        + "basic.get operations are not supported by quorum queues with single active consumer")
-            }
+            try checkGetIsSupported()
             return get(isAutomaticAck: isAutomaticAck, origin)
         case .deleteQueue(_, let ifUnused, let ifEmpty):
-            // RabbitMQ: "rabbit_quorum_queue:delete/4".
-            for (flag, isSet) in [("unused", ifUnused), ("empty", ifEmpty)] where isSet {
-                throw .notImplemented(
-                    "cannot delete queue '\(queue.name)' in vhost '\(queue.virtualHost.name)'. queue.delete operations "
-                        + "with if-\(flag) flag set are not supported by quorum queues")
-            }
+            try checkDeletionIsSupported(ifUnused: ifUnused, ifEmpty: ifEmpty)
             return node.proposeDeletion(of: queue, from: origin)
         case .declareExchange, .deleteExchange, .bind, .unbind, .cancel, .reap: return .done
         }
         return nil
+    }
+
+    private func checkDeletionIsSupported(ifUnused: Bool, ifEmpty: Bool) throws(ProtocolException) {
+        // RabbitMQ: "rabbit_quorum_queue:delete/4".
+        for (flag, isSet) in [("unused", ifUnused), ("empty", ifEmpty)] where isSet {
+            throw .notImplemented(
+                "cannot delete queue '\(queue.name)' in vhost '\(queue.virtualHost.name)'. queue.delete operations "
+                    + "with if-\(flag) flag set are not supported by quorum queues")
+        }
+    }
+
+    private func checkGetIsSupported() throws(ProtocolException) {
+        guard !queue.settings.hasSingleActiveConsumer else {
+            throw ProtocolException(
+                .resourceLocked,
+                "cannot obtain access to locked queue '\(queue.name)' in vhost '\(queue.virtualHost.name)'. "
+                    + "basic.get operations are not supported by quorum queues with single active consumer")
+        }
     }
 
     /// Asks for the number of ready messages. Goes through the log, so that the count includes what this node's clients
@@ -101,7 +109,7 @@ extension QuorumQueue {
     }
 
     var hasConsumerBehind: Bool {
-        // order-free: whether there is any
+        // order-free: any match gives the same result.
         subscriptions.values.contains { $0.mustResume }
     }
 
@@ -125,46 +133,57 @@ extension QuorumQueue {
         case (.get(let subscription, let isAutomaticAck), .got):
             readyCount = Int(clamping: second)
             expectDelivery(value, of: subscription, for: request.origin, isAutomaticAck: isAutomaticAck)
-        case (.get(let subscription, _), .empty):
-            // An empty queue creates no pseudo-consumer, so `isAttached` stays as it is.
-            readyCount = 0
-            requeueEarlyDeliveries(subscription)
-            if case .control = request.origin { end(subscription.id) }
-            node.answer(request.origin, .empty)
+        case (.get(let subscription, _), .empty): answerEmptyGet(of: subscription, for: request.origin)
         case (.get(let subscription, let isAutomaticAck), .forgotten):
             // The leader considered this node down and requeued the channel's messages: `get` starts again.
             if subscriptions[subscription.id] === subscription { reattach(subscription) }
             if let answer = get(isAutomaticAck: isAutomaticAck, request.origin) { node.answer(request.origin, answer) }
-        case (.attach(let subscription), .attached):
-            guard let consumer = subscription.consumer else { return }
-            subscription.isAttached = true
-            if subscription.isBehind { resume(subscription) }
-            // If the node itself has subscribed the consumer again, no client waits for an answer.
-            if case .node = request.origin { return resume(consumer) }
-            node.answer(request.origin, .consuming(consumer, queue))
-        case (.attach(let subscription), .inExclusiveUse):
-            // The subscription is gone if its channel has closed meanwhile.
-            guard subscriptions[subscription.id] === subscription else { return }
-            forget(subscription)
-            if case .node = request.origin, let consumer = subscription.consumer {
-                // Another consumer has subscribed as exclusive while this node could not be reached.
-                return consumer.channel.queueDeleted(under: consumer)
-            }
-            node.answer(request.origin, .failed(node.exclusiveUse(queue)))
+        case (.attach(let subscription), .attached): consumerAccepted(subscription, for: request.origin)
+        case (.attach(let subscription), .inExclusiveUse): consumerRefused(subscription, for: request.origin)
         case (.prepare(let preparation), _):
             // If the answer is `forgotten`, the leader considered this node down, so some of the deliveries may have
             // gone back to the queue.
             let missingDeliveries = value
             preparation.answered(isWhole: answer == .prepared && missingDeliveries == 0, in: node)
         case (.attach(let subscription), _): reattach(subscription, origin: request.origin)
-        case (_, _):
-            node.answer(
-                request.origin,
-                .failed(
-                    ProtocolException(
-                        .internalError,
-                        "queue '\(queue.name)' in vhost '\(queue.virtualHost.name)': what came of it is not known")))
+        case (_, _): node.answer(request.origin, .failed(unknownOutcome))
         }
+    }
+
+    /// The error for a request whose answer was lost, and that cannot safely be repeated.
+    private var unknownOutcome: ProtocolException {
+        ProtocolException(
+            .internalError, "queue '\(queue.name)' in vhost '\(queue.virtualHost.name)': what came of it is not known")
+    }
+
+    /// Starts a consumer that the leader has added to the queue.
+    private func consumerAccepted(_ subscription: QuorumSubscription, for origin: Origin) {
+        guard let consumer = subscription.consumer else { return }
+        subscription.isAttached = true
+        if subscription.isBehind { resume(subscription) }
+        // If the node itself has subscribed the consumer again, no client waits for an answer.
+        if case .node = origin { return resume(consumer) }
+        node.answer(origin, .consuming(consumer, queue))
+    }
+
+    /// Ends a consumer that the leader has refused because of exclusive use.
+    private func consumerRefused(_ subscription: QuorumSubscription, for origin: Origin) {
+        // The subscription is gone if its channel has closed meanwhile.
+        guard subscriptions[subscription.id] === subscription else { return }
+        forget(subscription)
+        if case .node = origin, let consumer = subscription.consumer {
+            // Another consumer has subscribed as exclusive while this node could not be reached.
+            return consumer.channel.queueDeleted(under: consumer)
+        }
+        node.answer(origin, .failed(node.exclusiveUse(queue)))
+    }
+
+    private func answerEmptyGet(of subscription: QuorumSubscription, for origin: Origin) {
+        // An empty queue creates no pseudo-consumer, so `isAttached` stays as it is.
+        readyCount = 0
+        requeueEarlyDeliveries(subscription)
+        if case .control = origin { end(subscription.id) }
+        node.answer(origin, .empty)
     }
 
     /// Records which `basic.get` a delivery is for, and answers that request at once if the delivery has arrived.
@@ -189,15 +208,8 @@ extension QuorumQueue {
     /// Subscribes a consumer again after the leader has considered this node down, requeued the consumer's deliveries
     /// and forgotten the consumer.
     func reattach(_ subscription: QuorumSubscription, origin: Origin = .node) {
-        var origin = origin
         // If a client still waits for the first subscription, the new one answers it.
-        let isAttachRequest = { (request: QuorumRequest) in
-            if case .attach(let other) = request.kind { other === subscription } else { false }
-        }
-        if let place = requests.firstIndex(where: { isAttachRequest($0.request) }) {
-            origin = requests.remove(at: place).request.origin
-            forgetSent()
-        }
+        let origin = removeAttachRequest(for: subscription) ?? origin
         forget(subscription)
         tell { $0.end(subscription.id, delivered: subscription.delivered) }
         // A `basic.get` that still waits for its delivery will not receive it any more.
@@ -210,6 +222,17 @@ extension QuorumQueue {
         let isStarted = subscription.isStarted
         attach(consumer, of: channel, origin)
         subscriptions[consumer.subscription]?.isStarted = isStarted
+    }
+
+    /// Removes the unanswered request that attaches a subscription, and returns its origin; nil if there is none.
+    private func removeAttachRequest(for subscription: QuorumSubscription) -> Origin? {
+        let place = requests.firstIndex { _, request in
+            if case .attach(let other) = request.kind { other === subscription } else { false }
+        }
+        guard let place else { return nil }
+        let origin = requests.remove(at: place).request.origin
+        forgetSent()
+        return origin
     }
 
     // MARK: Deliveries

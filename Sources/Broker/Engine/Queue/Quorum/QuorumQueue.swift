@@ -117,7 +117,7 @@ final class QuorumQueue {
         }
         finishSettling()
         sendBatch()
-        guard let due = retryAt, due <= node.now else { return }
+        guard isRetryDue else { return }
         retryAt = nil
         sendAgain()
     }
@@ -130,12 +130,16 @@ final class QuorumQueue {
         sentBytes += bytes.count
         node.quorum.backlogChanged(by: bytes.count)
         if target.node == nil { target.choose(member?.leader, or: candidates) }
-        // If older batches are due, `flush` sends all of them soon, in order.
-        let isRetryDue = retryAt.map { $0 <= node.now } ?? false
         // A node that is not known to lead is sent only the first batch.
         let mayTransmit = target.isKnown || sentBatches.count == 1
+        // If older batches are due, `flush` sends all of them soon, in order.
         if let node = target.node, !isRetryDue, mayTransmit { transmit(bytes, to: node) }
         if retryAt == nil { retryLater() }
+    }
+
+    private var isRetryDue: Bool {
+        guard let retryAt else { return false }
+        return retryAt <= node.now
     }
 
     private func retryLater() {
@@ -143,7 +147,7 @@ final class QuorumQueue {
         let isUrgent = target.node == nil && !sentBatches.isEmpty
         let delay = isUrgent ? Limits.quorumLeaderlessMilliseconds : answerTimeoutMilliseconds
         retryAt = node.now.advanced(milliseconds: delay)
-        watch()
+        setRetryTimer()
     }
 
     /// How long to wait for the leader's answer, in milliseconds.
@@ -152,7 +156,7 @@ final class QuorumQueue {
     }
 
     /// Sets a timer for `retryAt`, unless one is already set to fire by then.
-    private func watch() {
+    private func setRetryTimer() {
         guard let retryAt else { return }
         if let timerDeadline, timerDeadline <= retryAt { return }
         timerDeadline = retryAt
@@ -165,7 +169,7 @@ final class QuorumQueue {
         guard let due = timerDeadline, due <= node.now else { return }
         timerDeadline = nil
         guard let retryAt else { return }
-        if retryAt <= node.now { noteBusy() } else { watch() }
+        if retryAt <= node.now { noteBusy() } else { setRetryTimer() }
     }
 
     /// The nodes to ask for the leader: the initial members, then all others, as the members may have changed.
@@ -224,10 +228,12 @@ final class QuorumQueue {
     /// The member here has learned of another leader, or has lost its leader.
     func leaderChanged() {
         // Do this even if commands already go to this leader, because it has not been asked for missing deliveries.
-        leads(member?.leader)
+        adoptLeader(member?.leader)
     }
 
-    private func leads(_ leader: UInt32?) {
+    /// Sends all further commands to this leader, and repeats what may have been lost. Nil means that no leader is
+    /// known.
+    private func adoptLeader(_ leader: UInt32?) {
         target.leads(leader)
         if leader != nil { resendEverything() }
     }
@@ -235,7 +241,7 @@ final class QuorumQueue {
     private func resendEverything() {
         // Deliveries from the old leader may have been lost with it, including the first ones of a consumer that still
         // waits for its answer.
-        // order-free: each by itself
+        // order-free: each subscription is marked independently.
         for subscription in subscriptions.values where subscription.isAttached || subscription.consumer != nil {
             subscription.isBehind = true
         }
@@ -245,7 +251,7 @@ final class QuorumQueue {
 
     /// Called when a node sends a reply that only a leader sends. If that node was not known to lead, all waiting
     /// batches are now sent to it.
-    private func hasAnswered(_ leader: UInt32) {
+    private func noteReplyFromLeader(_ leader: UInt32) {
         let isNewlyKnown = target.hasAnswered(leader)
         // Until now the node has been sent only the first batch.
         guard isNewlyKnown, sentBatches.count > 1 else { return }
@@ -265,7 +271,7 @@ final class QuorumQueue {
     /// is the leader, it may also have ended this node's consumers.
     func peerUp(_ peer: UInt32) {
         if target.node == nil { target.choose(member?.leader, or: candidates) }
-        if target.node == peer, target.isKnown { return leads(peer) }
+        if target.node == peer, target.isKnown { return adoptLeader(peer) }
         if target.node == peer || member == nil { resendEverything() }
     }
 
@@ -279,10 +285,10 @@ final class QuorumQueue {
             switch item {
             case .confirmed(let number):
                 confirm(upTo: number)
-                hasAnswered(leader)
+                noteReplyFromLeader(leader)
             case .refused(let number): refuse(number)
             case .gap:
-                hasAnswered(leader)
+                noteReplyFromLeader(leader)
                 retryAt = node.now
                 noteBusy()
             case .gone(let id): if let subscription = subscriptions[id] { reattach(subscription) }
@@ -302,33 +308,37 @@ final class QuorumQueue {
     private func redirected(to leader: UInt32, by sender: UInt32) {
         guard member?.leader == nil else { return }
         // A redirect to the sender itself announces a new leader. Deliveries may have been lost with the old leader.
-        if leader == sender { return leads(leader) }
+        if leader == sender { return adoptLeader(leader) }
         guard target.node == sender || target.node == nil else { return }
         if leader == 0 || !node.replicas.upNodes.contains(leader) {
             target.leads(nil)
             if retryAt != nil { retryLater() }
         } else if leader != target.node {
-            leads(leader)
+            adoptLeader(leader)
         }
     }
 
     private func confirm(upTo number: UInt64) {
         guard number > confirmed, number < nextCommand else { return }
         confirmed = number
-        // The leader is answering, so restart the retry timer with the shortest timeout. An early retry costs only
-        // bandwidth, because the leader ignores commands that are already in its log. A retry that is already due is
-        // not postponed, because consumers may be waiting for it and each confirm would delay it again.
-        let isRetryDue = retryAt.map { $0 <= node.now } ?? false
-        if !isRetryDue {
-            retryAt = sentBatches.isEmpty ? nil : node.now.advanced(milliseconds: Limits.quorumRetryMilliseconds)
-            watch()
-        }
+        restartRetryTimer()
         forgetSent()
-        while let run = publishes.popFirst(through: number) { tell(run, isRefused: false) }
+        while let run = publishes.popFirst(through: number) { answerPublisher(of: run, isRefused: false) }
         while let commit = commits.first, commit.number <= number {
             commits.removeFirst()
             commit.end.partEnded(isDone: true, in: node)
         }
+    }
+
+    /// Restarts the retry timer with the shortest timeout, because the leader is answering.
+    ///
+    /// An early retry costs only bandwidth, because the leader ignores commands that are already in its log. A retry
+    /// that is already due is not postponed, because consumers may be waiting for it and each confirm would delay it
+    /// again.
+    private func restartRetryTimer() {
+        guard !isRetryDue else { return }
+        retryAt = sentBatches.isEmpty ? nil : node.now.advanced(milliseconds: Limits.quorumRetryMilliseconds)
+        setRetryTimer()
     }
 
     /// Forgets applied batches. A batch with an open request stays, because its answer may be lost.
@@ -344,11 +354,11 @@ final class QuorumQueue {
     /// Nacks one publish and removes it from `publishes`, so that the next cumulative confirm does not cover it.
     private func refuse(_ number: UInt64) {
         guard number > confirmed else { return }
-        if let publish = publishes.remove(number) { tell(publish, isRefused: true) }
+        if let publish = publishes.remove(number) { answerPublisher(of: publish, isRefused: true) }
     }
 
     /// Confirms or nacks a run of publishes to its publisher.
-    private func tell(_ run: OutstandingPublishes.Run, isRefused: Bool) {
+    private func answerPublisher(of run: OutstandingPublishes.Run, isRefused: Bool) {
         guard case .channel(let reference) = run.publisher else {
             return node.answer(run.publisher, isRefused ? .failed(.queueIsFull) : .done)
         }
@@ -451,7 +461,7 @@ final class QuorumQueue {
         subscriptions = [:]
         getters = [:]
         // The waiting publishes count as confirmed, as in a classic queue: their messages were deleted, not lost.
-        while let run = publishes.popFirst(through: .max) { tell(run, isRefused: false) }
+        while let run = publishes.popFirst(through: .max) { answerPublisher(of: run, isRefused: false) }
         while let commit = commits.popFirst() { commit.end.partEnded(isDone: true, in: node) }
         while let (_, request) = requests.popFirst() { isGone(for: request) }
     }

@@ -37,7 +37,7 @@ final class QuorumQueues {
     func remove(_ id: UInt64) {
         members[id] = nil
         guard let queue = queues.removeValue(forKey: id) else { return }
-        // order-free: each by itself
+        // order-free: each subscription is forgotten independently.
         for subscription in queue.subscriptions.values { forget(subscription.id, of: subscription.owner) }
     }
 
@@ -48,7 +48,7 @@ final class QuorumQueues {
     /// has happened: there may be very many members, and most are idle.
     var residentBytes: Int {
         if measured.activity != activity {
-            // order-free: a sum
+            // order-free: the sizes are only added up.
             measured = (activity, members.values.reduce(0) { $0 + $1.residentBytes })
         }
         return measured.bytes + backlog

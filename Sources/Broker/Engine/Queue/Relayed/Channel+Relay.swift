@@ -38,7 +38,7 @@ extension Channel {
     /// Sends a settlement to the node that made the delivery. Returns that node, or nil if that node has forgotten the
     /// delivery.
     func settleRelayed(_ delivery: UnackedDelivery, _ settlement: Settlement) -> UInt32? {
-        // order-free: there is one at most
+        // order-free: at most one relay has this number.
         guard let relay = connection.relays.values.first(where: { $0.number == delivery.entry.relay }),
             let relayChannel = relay.known(reference), relay.settle(delivery, settlement, on: relayChannel)
         else { return nil }

@@ -49,35 +49,31 @@ extension Relay {
             channel.content = nil
         }
         if id == BasicDeliver.id || id == BasicGetOK.id { return try beginContent(payload, id, on: channel) }
-        if id == RelayMoved.id { return try moved(payload, on: channel) }
+        if id == RelayMoved.id { return try receiveMoved(payload, on: channel) }
         guard let method = try? Method.decode(payload) else { throw .malformed }
-        if channel.isClosing {
-            switch method {
-            case .channelCloseOK: closed(channel)
-            case .channelClose:
-                send(ChannelCloseOK(), on: channel)
-            default: break
-            }
-            return
-        }
+        if channel.isClosing { handleWhileClosing(method, on: channel) } else { try handle(method, on: channel) }
+    }
+
+    /// Completes the closing handshake, and ignores all other methods.
+    private func handleWhileClosing(_ method: Method, on channel: RelayChannel) {
         switch method {
-        case .basicAck(let ack): confirmed(ack.deliveryTag, multiple: ack.multiple, isRefused: false, on: channel)
-        case .basicNack(let nack): confirmed(nack.deliveryTag, multiple: nack.multiple, isRefused: true, on: channel)
+        case .channelCloseOK: closed(channel)
+        case .channelClose: send(ChannelCloseOK(), on: channel)
+        default: break
+        }
+    }
+
+    private func handle(_ method: Method, on channel: RelayChannel) throws(ClusterFrame.Failure) {
+        switch method {
+        case .basicAck(let ack): receiveConfirm(ack.deliveryTag, multiple: ack.multiple, isRefused: false, on: channel)
+        case .basicNack(let nack):
+            receiveConfirm(nack.deliveryTag, multiple: nack.multiple, isRefused: true, on: channel)
         case .channelClose(let close):
             send(ChannelCloseOK(), on: channel)
             closedByHome(channel, ProtocolException(close.replyCode, close.replyText))
         case .basicCancel(let cancel): cancelledByHome(cancel.consumerTag, on: channel)
-        case .basicCancelOK(let cancelOK):
-            channel.consumers[cancelOK.consumerTag] = nil
-            channel.leaving[cancelOK.consumerTag] = nil
-            if channel.question?.cancelled.exact == cancelOK.consumerTag.exact { answer(channel, .done) }
-        case .basicConsumeOK(let consumeOK):
-            if let movedConsumer = channel.attaching.removeValue(forKey: consumeOK.consumerTag) {
-                return began(movedConsumer, on: channel)
-            }
-            guard let question = channel.question, let consumer = question.consumer else { throw .malformed }
-            channel.consumers[consumeOK.consumerTag] = consumer
-            answer(channel, .consuming(consumer, question.queue))
+        case .basicCancelOK(let cancelOK): cancelConfirmed(cancelOK.consumerTag, on: channel)
+        case .basicConsumeOK(let consumeOK): try consumerAccepted(consumeOK.consumerTag, on: channel)
         case .basicGetEmpty: answer(channel, .empty)
         case .queueDeclareOK(let declareOK):
             answer(
@@ -86,16 +82,36 @@ extension Relay {
                     queue: declareOK.queue, messages: Int(declareOK.messageCount),
                     consumers: Int(declareOK.consumerCount)))
         case .queuePurgeOK(let purgeOK): answer(channel, .removed(messages: Int(purgeOK.messageCount)))
-        case .queueDeleteOK(let deleteOK):
-            guard let question = channel.question else { return }
-            channel.question = nil
-            question.relayed.hasBeenDeleted(.removed(messages: Int(deleteOK.messageCount)), for: question.origin)
-            if channel.client == nil { close(channel) }
+        case .queueDeleteOK(let deleteOK): deletionConfirmed(messages: Int(deleteOK.messageCount), on: channel)
         case .txCommitOK:
             guard let end = channel.commits.popFirst() else { throw .malformed }
             end?.partEnded(isDone: true, in: node)
         default: break
         }
+    }
+
+    private func deletionConfirmed(messages: Int, on channel: RelayChannel) {
+        guard let question = channel.question else { return }
+        channel.question = nil
+        question.relayed.hasBeenDeleted(.removed(messages: messages), for: question.origin)
+        if channel.client == nil { close(channel) }
+    }
+
+    /// Handles `basic.cancel-ok`: forgets the consumer, and answers the client if it asked for the cancellation.
+    private func cancelConfirmed(_ tag: String, on channel: RelayChannel) {
+        channel.consumers[tag] = nil
+        channel.leaving[tag] = nil
+        if channel.question?.cancelled.exact == tag.exact { answer(channel, .done) }
+    }
+
+    /// Handles `basic.consume-ok`, for a new consumer or for one that has moved to this home.
+    private func consumerAccepted(_ tag: String, on channel: RelayChannel) throws(ClusterFrame.Failure) {
+        if let movedConsumer = channel.attaching.removeValue(forKey: tag) {
+            return movedConsumerAccepted(movedConsumer, on: channel)
+        }
+        guard let question = channel.question, let consumer = question.consumer else { throw .malformed }
+        channel.consumers[tag] = consumer
+        answer(channel, .consuming(consumer, question.queue))
     }
 
     /// Handles a `basic.cancel` from the home, which means that the queue was deleted or has a new leader.
@@ -115,7 +131,7 @@ extension Relay {
 
     /// Called when the home has accepted a consumer that moved there after a change of leader. Cancels the consumer
     /// again if it has ended or the queue has moved since.
-    private func began(_ consumer: Consumer, on channel: RelayChannel) {
+    private func movedConsumerAccepted(_ consumer: Consumer, on channel: RelayChannel) {
         let isStillWanted = !consumer.isCancelled && consumer.queue.relayed?.home == home
         if isStillWanted {
             channel.consumers[consumer.tag] = consumer
@@ -127,7 +143,7 @@ extension Relay {
 
     /// Handles `RelayMoved`: the home no longer leads the queue that a request was for, or is about to delete that
     /// queue. The request is sent again as soon as this node knows the current leader.
-    private func moved(
+    private func receiveMoved(
         _ payload: UnsafeRawBufferPointer, on channel: RelayChannel
     ) throws(ClusterFrame.Failure) {
         var reader = WireReader(payload.dropFirst(Self.methodIDBytes))
@@ -154,7 +170,7 @@ extension Relay {
         if channel.client == nil { close(channel) }
     }
 
-    private func confirmed(_ tag: UInt64, multiple: Bool, isRefused: Bool, on channel: RelayChannel) {
+    private func receiveConfirm(_ tag: UInt64, multiple: Bool, isRefused: Bool, on channel: RelayChannel) {
         // A channel without a client carries a single publish of the node itself.
         guard channel.client != nil else { return answer(channel, isRefused ? .failed(.queueIsFull) : .done) }
         let numbers = channel.confirmed(tag, multiple: multiple)

@@ -187,6 +187,15 @@ final class Relay {
     func send() {
         isSendScheduled = false
         if mayBeUncommitted { commitPendingSettlements() }
+        sendOutbox()
+        reportIfClientIsGone()
+        if let transactions, !isBackedUp { transactions.hasRoom() }
+        if isHoldingReader, waitingBytes < Limits.relayWaitingBytes / 2, channels.count < Limits.relayChannels {
+            resumeReading()
+        }
+    }
+
+    private func sendOutbox() {
         while window.sendable > 0, !outbox.isEmpty {
             let limit = min(window.sendable, Limits.relayPieceBytes)
             let bytes = outbox.dequeue(limit, in: node, ready: { [self] in resumeAfterChunkRead() })
@@ -197,18 +206,17 @@ final class Relay {
                 $0 += bytes
             }
         }
-        // Once everything from the client has been sent, a window grant of 0 tells the home that the client is gone. A
-        // home that has paused reading publishes would not find out otherwise, and would never requeue the client's
-        // deliveries. Skip this if a channel is transactional: the home must keep reading, because a transaction may
-        // settle those deliveries.
-        // order-free: whether there is any
-        if isClosing, outbox.isEmpty, !channels.values.contains(where: \.isTransactional) {
-            relays.member.write(.relayWindow, number, to: home) { $0.appendNumber(UInt64(0)) }
-        }
-        if let transactions, !isBackedUp { transactions.hasRoom() }
-        if isHoldingReader, waitingBytes < Limits.relayWaitingBytes / 2, channels.count < Limits.relayChannels {
-            resumeReading()
-        }
+    }
+
+    /// Once everything from the client has been sent, tells the home that the client is gone, with a window grant of 0.
+    ///
+    /// A home that has paused reading publishes would not find out otherwise, and would never requeue the client's
+    /// deliveries. This is skipped if a channel is transactional: the home must keep reading, because a transaction may
+    /// settle those deliveries.
+    private func reportIfClientIsGone() {
+        // order-free: any match gives the same result.
+        guard isClosing, outbox.isEmpty, !channels.values.contains(where: \.isTransactional) else { return }
+        relays.member.write(.relayWindow, number, to: home) { $0.appendNumber(UInt64(0)) }
     }
 
     /// Schedules sending to continue, because the chunk that the outbox waited for has been read from disk.
@@ -245,18 +253,7 @@ final class Relay {
 
     func receive(_ frame: ClusterFrame) throws(ClusterFrame.Failure) {
         switch frame.kind {
-        case .relayBytes:
-            var reader = ByteReader(frame.payload)
-            guard let index = reader.uint64() else { throw .malformed }
-            let bytes = reader.rest
-            guard window.received(bytes.count) else { throw .malformed }
-            homeIndex = max(homeIndex, index)
-            guard transactions == nil || canReadAnswers(sentAt: index) else {
-                deferredBytes += bytes
-                deferredIndex = max(deferredIndex, index)
-                return relays.waitForMetadata(number)
-            }
-            try receive(bytes)
+        case .relayBytes: try receiveRelayBytes(frame.payload)
         case .relayWindow:
             guard let count = frame.payload.firstNumber, window.granted(Int(clamping: count)) else {
                 throw .malformed
@@ -267,6 +264,21 @@ final class Relay {
         default:
             throw .malformed
         }
+    }
+
+    /// Parses the bytes of a `relayBytes` frame, or holds them back until this node's metadata has caught up.
+    private func receiveRelayBytes(_ payload: UnsafeRawBufferPointer) throws(ClusterFrame.Failure) {
+        var reader = ByteReader(payload)
+        guard let index = reader.uint64() else { throw .malformed }
+        let bytes = reader.rest
+        guard window.received(bytes.count) else { throw .malformed }
+        homeIndex = max(homeIndex, index)
+        guard transactions == nil || canReadAnswers(sentAt: index) else {
+            deferredBytes += bytes
+            deferredIndex = max(deferredIndex, index)
+            return relays.waitForMetadata(number)
+        }
+        try receive(bytes)
     }
 
     /// Whether this node has applied the metadata up to `index`, and no earlier answers are waiting.
@@ -312,7 +324,7 @@ final class Relay {
         window.consume(consumedBytes)
         // Let the home send more only if no deliveries are left waiting for the client.
         let areDeliveriesLeft = deliver()
-        if !areDeliveriesLeft { grant() }
+        if !areDeliveriesLeft { grantWindow() }
     }
 
     /// Handles the complete frames, up to one that must wait; returns the number of bytes consumed.
@@ -320,14 +332,7 @@ final class Relay {
         isHeldUp = false
         var consumedBytes = 0
         while consumedBytes < bytes.count, !isOver {
-            let frame: ParsedFrame?
-            do throws(FrameError) {
-                frame = try FrameParser.next(
-                    UnsafeRawBufferPointer(rebasing: bytes[consumedBytes...]), maxFrameSize: Limits.frameMax)
-            } catch {
-                throw .malformed
-            }
-            guard let frame else { break }
+            guard let frame = try parseFrame(UnsafeRawBufferPointer(rebasing: bytes[consumedBytes...])) else { break }
             // Pending deliveries must reach the client first: with automatic acks, the home already counts them as
             // acknowledged.
             if frame.endsConsumer {
@@ -343,7 +348,17 @@ final class Relay {
         return consumedBytes
     }
 
-    private func grant() {
+    /// The first frame in `bytes`; nil if it is not complete yet.
+    @inline(__always)
+    private func parseFrame(_ bytes: UnsafeRawBufferPointer) throws(ClusterFrame.Failure) -> ParsedFrame? {
+        do throws(FrameError) {
+            return try FrameParser.next(bytes, maxFrameSize: Limits.frameMax)
+        } catch {
+            throw .malformed
+        }
+    }
+
+    private func grantWindow() {
         guard let count = window.grant() else { return }
         relays.member.write(.relayWindow, number, to: home) { $0.appendNumber(UInt64(count)) }
     }
@@ -396,7 +411,7 @@ final class Relay {
         if areDeliveriesLeft { return }
         // Grant more window even if nothing was delivered: the deliveries may have been dropped with their channel, and
         // the home is still waiting for the grant.
-        guard isHeldUp else { return grant() }
+        guard isHeldUp else { return grantWindow() }
         // Handle the held-up frames later. They end consumers, and the caller may be iterating over the consumers.
         node.later(
             .control { [self] _ in
@@ -425,7 +440,7 @@ final class Relay {
 
     /// Asks the home to close, unless a commit still needs one of the channels.
     func closeUnlessKept() {
-        // order-free: whether there is any
+        // order-free: any match gives the same result.
         guard !channels.values.contains(where: \.isKept) else { return }
         var writer = WireWriter()
         writer.writeMethodFrame(ConnectionClose(replyCode: Self.replySuccess), channel: 0)
@@ -445,6 +460,12 @@ final class Relay {
         isOver = true
         relays.forget(self)
         connection?.relays[home] = nil
+        abandonAllChannels()
+        if isHoldingReader { resumeReading() }
+    }
+
+    /// Ends all channels and discards what they have not sent, because the home is gone.
+    private func abandonAllChannels() {
         let lostChannels = channels.values.sorted { $0.number < $1.number }
         var unsentCount = outbox.discard(in: node)
         channels = [:]
@@ -456,7 +477,6 @@ final class Relay {
         // Count the unsent publishes that got no nack as dropped. An outbox loses nothing, because it sends its
         // transactions again.
         if transactions == nil { node.statistics.messages.dropUnroutable &+= UInt64(max(0, unsentCount)) }
-        if isHoldingReader { resumeReading() }
     }
 
     /// Ends a channel whose home is gone: nacks its unconfirmed publishes, moves or cancels its consumers, and retries

@@ -116,14 +116,7 @@ final class RelayEnd: Transport {
     /// Sends as much as the other end has room for.
     func send() {
         isSendScheduled = false
-        while window.sendable > 0, !outbox.isEmpty {
-            let bytes = outbox.dequeue(min(window.sendable, Limits.relayPieceBytes), in: relays.node, ready: {})
-            window.sent(bytes.count)
-            relays.member.write(.relayBytes, number, to: peer) {
-                $0.appendNumber(relays.node.topology.index)
-                $0 += bytes
-            }
-        }
+        sendOutbox()
         let hasUnsentBytes = !outbox.isEmpty
         if isFull != hasUnsentBytes {
             isFull = hasUnsentBytes
@@ -132,6 +125,17 @@ final class RelayEnd: Transport {
         if connection.isFinished, outbox.isEmpty, connection.outbound.count == 0 {
             relays.member.write(.relayClosed, number, to: peer) { _ in }
             lost()
+        }
+    }
+
+    private func sendOutbox() {
+        while window.sendable > 0, !outbox.isEmpty {
+            let bytes = outbox.dequeue(min(window.sendable, Limits.relayPieceBytes), in: relays.node, ready: {})
+            window.sent(bytes.count)
+            relays.member.write(.relayBytes, number, to: peer) {
+                $0.appendNumber(relays.node.topology.index)
+                $0 += bytes
+            }
         }
     }
 

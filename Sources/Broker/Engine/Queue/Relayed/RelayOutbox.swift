@@ -114,16 +114,7 @@ struct RelayOutbox: ~Copyable {
         let shape = MessageRecord.shape(of: bytes)
         if !content.hasBegun {
             content.hasBegun = true
-            var writer = WireWriter()
-            let key = UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: shape.keyBytes)
-            writer.writeFrame(.method, channel: content.channel) {
-                RelayPublish.encode(
-                    key: key, queues: content.queues, kind: content.kind, into: &$0)
-            }
-            writer.writeFrame(.header, channel: content.channel) {
-                $0.write(UnsafeRawBufferPointer(start: bytes + shape.headerOffset, count: shape.headerBytes))
-            }
-            staged += writer.bytes
+            stageMethodAndHeader(of: content, record: bytes, shape)
         }
         guard content.sent < shape.bodyBytes else { return true }
         var count = min(Int(Limits.frameMax) - FrameHeader.overhead, shape.bodyBytes - content.sent)
@@ -141,13 +132,30 @@ struct RelayOutbox: ~Copyable {
         } else {
             source = bytes + shape.bodyOffset + content.sent
         }
-        var writer = WireWriter(capacity: count + FrameHeader.overhead)
-        writer.writeFrame(.body, channel: content.channel) {
-            $0.write(UnsafeRawBufferPointer(start: source, count: count))
-        }
-        staged += writer.bytes
+        stageBodyFrame(UnsafeRawBufferPointer(start: source, count: count), on: content.channel)
         content.sent += count
         return content.sent == shape.bodyBytes
+    }
+
+    private mutating func stageBodyFrame(_ body: UnsafeRawBufferPointer, on channel: UInt16) {
+        var writer = WireWriter(capacity: body.count + FrameHeader.overhead)
+        writer.writeFrame(.body, channel: channel) { $0.write(body) }
+        staged += writer.bytes
+    }
+
+    /// Stages the two frames that come before a message's body.
+    private mutating func stageMethodAndHeader(
+        of content: Content, record: UnsafeRawPointer, _ shape: MessageRecord.Shape
+    ) {
+        var writer = WireWriter()
+        let key = UnsafeRawBufferPointer(start: record + shape.keyOffset, count: shape.keyBytes)
+        writer.writeFrame(.method, channel: content.channel) {
+            RelayPublish.encode(key: key, queues: content.queues, kind: content.kind, into: &$0)
+        }
+        writer.writeFrame(.header, channel: content.channel) {
+            $0.write(UnsafeRawBufferPointer(start: record + shape.headerOffset, count: shape.headerBytes))
+        }
+        staged += writer.bytes
     }
 
     /// The missing part of a body has been read back.

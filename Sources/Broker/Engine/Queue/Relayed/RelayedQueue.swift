@@ -69,17 +69,22 @@ final class RelayedQueue {
         for queue in queues { relay.needs(queue) }
         // Confirm mode cannot be turned off, so every publish that the home will confirm has a number to record here.
         if let number {
-            relayChannel.published(number)
-            if let recorder = node.recorder, recorder.isWatching {
-                let watchedQueues = recorder.watched(of: queues)
-                if !watchedQueues.isEmpty { relayChannel.watch(number, to: watchedQueues) }
-            }
+            expectConfirm(number, for: queues, on: relayChannel)
         }
         node.store.memory.retain(record)
         relay.outbox.append(
             record, bodyBytes: message.bodyBytes, for: queues.map(\.id), on: relayChannel.number)
         relay.noteSending()
         relay.noteUse(of: relayChannel)
+    }
+
+    /// Remembers a publish until the home confirms it, together with those of its queues that the recorder watches.
+    private func expectConfirm(_ number: UInt64, for queues: [Queue], on relayChannel: RelayChannel) {
+        relayChannel.published(number)
+        if let recorder = node.recorder, recorder.isWatching {
+            let watchedQueues = recorder.watched(of: queues)
+            if !watchedQueues.isEmpty { relayChannel.watch(number, to: watchedQueues) }
+        }
     }
 
     /// Publishes a message that comes from the node itself. It gets a channel of its own, so that any confirm on that
@@ -177,15 +182,19 @@ final class RelayedQueue {
         }
         relay.needs(queue)
         relayChannel.attaching[consumer.tag] = consumer
-        if consumer.prefetch != relayChannel.prefetch {
-            relayChannel.prefetch = consumer.prefetch
-            relay.send(BasicQos(prefetchCount: UInt16(clamping: consumer.prefetch)), on: relayChannel)
-        }
+        setPrefetch(consumer.prefetch, on: relayChannel, of: relay)
         relay.send(
             BasicConsume(
                 queue: queue.name, consumerTag: consumer.tag, noAck: consumer.isAutomaticAck,
                 exclusive: consumer.isExclusive, arguments: consumer.arguments),
             on: relayChannel)
+    }
+
+    /// Sets the prefetch for the next consumer on a relay's channel, unless it has that value already.
+    private func setPrefetch(_ prefetch: Int, on relayChannel: RelayChannel, of relay: Relay) {
+        guard prefetch != relayChannel.prefetch else { return }
+        relayChannel.prefetch = prefetch
+        relay.send(BasicQos(prefetchCount: UInt16(clamping: prefetch)), on: relayChannel)
     }
 
     func resume(_ consumer: Consumer) { consumer.channel.connection.relays[home]?.resume() }
@@ -201,17 +210,24 @@ final class RelayedQueue {
             // The queue has moved to another node, and the node that sent this request does not know it yet.
             guard !client.connection.isRelay else { return .moved }
         }
-        let relay: Relay?
-        if let client {
-            relay = relays?.relay(of: client.connection, to: home)
-        } else {
-            relay = relays?.relay(ofControlIn: queue.virtualHost.name, to: home)
-        }
-        guard let relay else {
+        guard let relay = relayToHome(for: client) else {
             guard hasSuccessor else { throw downException }
             askAgain(request, from: origin)
             return nil
         }
+        return forward(request, from: origin, of: client, over: relay)
+    }
+
+    /// The relay of a client's connection, or of the control plane if there is no client; nil while the home is down.
+    private func relayToHome(for client: Channel?) -> Relay? {
+        guard let client else { return relays?.relay(ofControlIn: queue.virtualHost.name, to: home) }
+        return relays?.relay(of: client.connection, to: home)
+    }
+
+    /// Sends a request to the home as an AMQP method. Returns nil if the answer comes later.
+    private func forward(_ request: NodeRequest, from origin: Origin, of client: Channel?, over relay: Relay)
+        -> NodeAnswer?
+    {
         let relayChannel = client.map(relay.channel) ?? relay.openForControl()
         relay.needs(queue)
         relayChannel.question = RelayChannel.Question(queue: queue, relayed: self, origin: origin, request: request)
@@ -223,10 +239,7 @@ final class RelayedQueue {
         case .get(_, let noAck): relay.send(BasicGet(queue: queue.name, noAck: noAck), on: relayChannel)
         case .consume(_, var consume, let prefetch):
             guard let client else { return .done }
-            if prefetch != relayChannel.prefetch {
-                relayChannel.prefetch = prefetch
-                relay.send(BasicQos(prefetchCount: UInt16(clamping: prefetch)), on: relayChannel)
-            }
+            setPrefetch(prefetch, on: relayChannel, of: relay)
             relayChannel.question?.consumer = Consumer(consume, channel: client, queue: queue, prefetch: prefetch)
             consume.noWait = false
             consume.queue = queue.name

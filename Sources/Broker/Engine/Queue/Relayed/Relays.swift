@@ -72,7 +72,7 @@ final class Relays {
     /// Whether the control plane must wait before it publishes more, because one of its relays has too many bytes
     /// waiting.
     var isControlBackedUp: Bool {
-        // order-free: whether there is any
+        // order-free: any match gives the same result.
         forControl.values.contains { own[$0]?.isBackedUp ?? false }
     }
 
@@ -91,11 +91,7 @@ final class Relays {
         let number = frame.group
         let opener = UInt32(truncatingIfNeeded: number >> Self.nodeShift)
         if opener == member.configuration.node {
-            guard frame.kind != .relayOpen else { throw .malformed }
-            // Frames for a closed relay are ignored.
-            guard let relay = own[number] else { return }
-            guard relay.home == peer else { throw .malformed }
-            return try relay.receive(frame)
+            return try receiveOnOwnRelay(frame, from: peer)
         }
         guard opener == peer else { throw .malformed }
         guard frame.kind == .relayOpen else {
@@ -105,6 +101,15 @@ final class Relays {
         }
         guard ends[number] == nil, let client = RelayClient(frame.payload) else { throw .malformed }
         accept(number, for: client, from: peer)
+    }
+
+    /// Handles a frame for a relay that this node has opened.
+    private func receiveOnOwnRelay(_ frame: ClusterFrame, from peer: UInt32) throws(ClusterFrame.Failure) {
+        guard frame.kind != .relayOpen else { throw .malformed }
+        // Frames for a closed relay are ignored.
+        guard let relay = own[frame.group] else { return }
+        guard relay.home == peer else { throw .malformed }
+        try relay.receive(frame)
     }
 
     /// Opens this node's end of a peer's relay, or tells the peer that the relay is closed if that is not possible.

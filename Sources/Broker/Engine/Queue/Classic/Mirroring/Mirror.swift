@@ -77,7 +77,7 @@ final class Mirror {
             return
         }
         var reader = ByteReader(payload)
-        while reader.remaining > 0 { try carryOut(&reader) }
+        while reader.remaining > 0 { try applyOperation(&reader) }
         acknowledge()
     }
 
@@ -102,19 +102,14 @@ final class Mirror {
 
     // MARK: Operations
 
-    private func carryOut(_ reader: inout ByteReader) throws(ClusterFrame.Failure) {
+    private func applyOperation(_ reader: inout ByteReader) throws(ClusterFrame.Failure) {
         guard let operation = reader.uint64(), let kind = reader.uint8().flatMap(MirrorOperation.Kind.init) else {
             throw .malformed
         }
         switch kind {
         case .message: return try receiveMessage(&reader, operation)
         case .chunk: return try receiveChunk(&reader)
-        case .ended:
-            guard let count = reader.uint32(), let bytes = reader.bytes(Self.sequenceBytes * Int(count)) else {
-                throw .malformed
-            }
-            var sequences = ByteReader(bytes)
-            while let sequence = sequences.uint64() { copy.endCopy(of: sequence) }
+        case .ended: try receiveRemovals(&reader)
         case .endedRange:
             guard let range = reader.bytes(Self.rangeBytes).flatMap(MirrorRanges.decode)?.first else {
                 throw .malformed
@@ -127,12 +122,21 @@ final class Mirror {
         lastApplied = operation
     }
 
+    /// Removes the messages that an `ended` operation lists from the copy.
+    private func receiveRemovals(_ reader: inout ByteReader) throws(ClusterFrame.Failure) {
+        guard let count = reader.uint32(), let bytes = reader.bytes(Self.sequenceBytes * Int(count)) else {
+            throw .malformed
+        }
+        var sequences = ByteReader(bytes)
+        while let sequence = sequences.uint64() { copy.endCopy(of: sequence) }
+    }
+
     private func receiveMessage(_ reader: inout ByteReader, _ operation: UInt64) throws(ClusterFrame.Failure) {
         guard let message = MirrorOperation.Message(from: &reader), assembly == nil,
             let bytes = reader.bytes(message.size), let (record, shape) = node.store.allocate(mirrored: bytes)
         else { throw .malformed }
         let assembly = Assembly(message: message, operation: operation, record: record, shape: shape)
-        if shape.isChunked { self.assembly = assembly } else { finish(assembly) }
+        if shape.isChunked { self.assembly = assembly } else { addToCopy(assembly) }
     }
 
     private func receiveChunk(_ reader: inout ByteReader) throws(ClusterFrame.Failure) {
@@ -150,10 +154,10 @@ final class Mirror {
         self.assembly = assembly
         guard assembly.nextChunk == assembly.shape.chunkCount else { return }
         self.assembly = nil
-        finish(assembly)
+        addToCopy(assembly)
     }
 
-    private func finish(_ assembly: Assembly) {
+    private func addToCopy(_ assembly: Assembly) {
         let wasJournaled = copy.addCopy(assembly.record, assembly.shape, assembly.message)
         if wasJournaled { hasWritten = true }
         lastApplied = max(lastApplied, assembly.operation)

@@ -6,25 +6,34 @@ extension MirrorLeader {
         if !sessions.contains(where: \.isBehind) { isSyncAsked = false }
         if wantsSync { beginSync() }
         var kinds: [MirrorChange.Kind] = []
-        for home in mirroring.mirrors where isGone(home.node, at: time) { kinds.append(.lost(home.node)) }
+        for home in mirroring.mirrors where shouldRemoveMirror(on: home.node, at: time) {
+            kinds.append(.lost(home.node))
+        }
         for mirror in mirroring.unsynchronised where !isHoldingBackMirrors {
-            guard let session = session(mirror.node), session.phase == .streaming, session.hasAnswered,
-                !session.isBehind
-            else { continue }
+            guard let session = session(mirror.node), hasAllEarlierMessages(session) else { continue }
             if hasCaughtUp(session) { kinds.append(.synchronised(mirror)) }
         }
         if let betterLeader = mirrors.better(than: mirroring.leader.node, of: queue, mirroring) {
             kinds.append(.promoted(betterLeader))
         }
+        addPlacementChanges(for: mirroring, to: &kinds)
+        return kinds.map { MirrorChange(queue: queue.id, epoch: epoch, kind: $0) }
+    }
+
+    /// Requests the removal of the mirrors that the policy no longer wants, and the addition of those that are missing.
+    private func addPlacementChanges(for mirroring: QueueMirroring, to kinds: inout [MirrorChange.Kind]) {
         let wantedNodes = mirrors.placement(of: queue, mirroring)
-        // Remove the mirrors that the policy no longer wants, and add those that it wants but the queue lacks.
         for home in mirroring.mirrors where !wantedNodes.contains(home.node) && !kinds.contains(.lost(home.node)) {
             kinds.append(.lost(home.node))
         }
         for node in wantedNodes where !mirroring.isMirror(node) {
             if let home = mirrors.upHome(node) { kinds.append(.added(home)) }
         }
-        return kinds.map { MirrorChange(queue: queue.id, epoch: epoch, kind: $0) }
+    }
+
+    /// Whether a mirror is following the operations, and lacks no messages from before it joined.
+    private func hasAllEarlierMessages(_ session: MirrorSession) -> Bool {
+        session.phase == .streaming && session.hasAnswered && !session.isBehind
     }
 
     /// Whether a mirror has caught up, given that it lacks no messages from before it joined. The first call makes new
@@ -36,7 +45,8 @@ extension MirrorLeader {
             session.joinsAt = lastOperation
             session.isCounted = true
         }
-        return session.joinsAt.map { session.acknowledged >= $0 } ?? false
+        guard let joinsAt = session.joinsAt else { return false }
+        return session.acknowledged >= joinsAt
     }
 
     /// Whether the mirrors must be reviewed again even without an event.
@@ -50,7 +60,7 @@ extension MirrorLeader {
         }
     }
 
-    private func isGone(_ peer: UInt32, at time: UInt64) -> Bool {
+    private func shouldRemoveMirror(on peer: UInt32, at time: UInt64) -> Bool {
         failed.contains(peer) || mirrors.isDown(peer, at: time) || isSilent(peer)
     }
 

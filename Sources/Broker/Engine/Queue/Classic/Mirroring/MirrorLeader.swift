@@ -81,7 +81,7 @@ final class MirrorLeader {
         epoch = mirroring.epoch
         let held = classic.heldRanges
         if !held.isEmpty, !mirroring.inSync.isEmpty { phase = .comparing(held: held) }
-        for home in mirroring.inSync { open(home.node, isCounted: true) }
+        for home in mirroring.inSync { openSession(with: home.node, isCounted: true) }
     }
 
     var queue: Queue { classic.queue }
@@ -118,8 +118,7 @@ final class MirrorLeader {
 
     /// Continues the synchronisation, and ends it once the mirror has everything.
     func continueSync() {
-        let isComplete = sync?.proceed() == true
-        guard isComplete, let session = sync?.session else { return }
+        guard let isComplete = sync?.proceed(), isComplete, let session = sync?.session else { return }
         session.predating = 0
         mirrors.review()
         endSync()
@@ -153,7 +152,7 @@ final class MirrorLeader {
 
     func session(_ node: UInt32) -> MirrorSession? { sessions.first { $0.node == node } }
 
-    private func open(_ peer: UInt32, isCounted: Bool) {
+    private func openSession(with peer: UInt32, isCounted: Bool) {
         flushEnded()
         let session = MirrorSession(
             node: peer, number: mirrors.newSessionNumber(), index: node.topology.index, isCounted: isCounted,
@@ -200,32 +199,37 @@ final class MirrorLeader {
     /// The metadata has changed the queue's mirrors in the same epoch.
     func mirroringChanged() {
         guard let mirroring else { return }
+        closeOutdatedSessions(mirroring)
+        failed.removeAll { !mirroring.isMirror($0) }
+        failedInSync.removeAll { !mirroring.isMirror($0) }
+        silentMirrors.removeAll { !mirroring.isMirror($0) }
+        for home in mirroring.inSync { session(home.node)?.isCounted = true }
+        openMissingSessions()
+        releaseWaiters()
+        mirrorCompared()
+    }
+
+    /// Closes the sessions of nodes that are no longer mirrors, or have become mirrors again since.
+    private func closeOutdatedSessions(_ mirroring: QueueMirroring) {
         for session in sessions where !mirroring.isMirror(session.node) { close(session) }
         // A mirror that was lost and has joined again needs a new session.
         for mirror in mirroring.unsynchronised {
             if let session = session(mirror.node), session.index < mirror.index { close(session) }
         }
-        failed.removeAll { !mirroring.isMirror($0) }
-        failedInSync.removeAll { !mirroring.isMirror($0) }
-        silentMirrors.removeAll { !mirroring.isMirror($0) }
-        for home in mirroring.inSync { session(home.node)?.isCounted = true }
-        openMissing()
-        release()
-        mirrorCompared()
     }
 
     /// Opens a session with each unsynchronised mirror that is up and has none, unless it has failed or is silent.
-    private func openMissing() {
+    private func openMissingSessions() {
         for mirror in mirroring?.unsynchronised ?? [] where session(mirror.node) == nil {
             guard !failed.contains(mirror.node), !silentMirrors.contains(mirror.node), mirrors.member.isUp(mirror.node)
             else { continue }
-            open(mirror.node, isCounted: false)
+            openSession(with: mirror.node, isCounted: false)
         }
     }
 
     func peerUp(_ peer: UInt32) {
         if let session = session(peer) { begin(session) }
-        openMissing()
+        openMissingSessions()
     }
 
     func peerDown(_ peer: UInt32) {
@@ -359,7 +363,7 @@ final class MirrorLeader {
     /// Sends each mirror as many operations as its window allows.
     func send() {
         isSendScheduled = false
-        if sync?.hasReturned == true { continueSync() }
+        if let sync, sync.hasReturned { continueSync() }
         flushEnded()
         // Send nothing from the oldest open transaction onwards.
         let limit = openTransactions.first?.operation ?? .max
@@ -400,7 +404,7 @@ final class MirrorLeader {
     /// them but can no longer answer.
     func nodeStops() {
         for session in sessions { session.acknowledgeSent(through: lastOperation) }
-        release()
+        releaseWaiters()
     }
 
     /// Bytes that the slowest mirror has not acknowledged.
@@ -412,7 +416,7 @@ final class MirrorLeader {
         // A silent mirror has answered at last. Its old session was closed, so open a new one.
         if let place = silentMirrors.firstIndex(of: peer) {
             silentMirrors.remove(at: place)
-            openMissing()
+            openMissingSessions()
             session(peer)?.knowsItsRole = true
             return
         }
@@ -420,19 +424,31 @@ final class MirrorLeader {
         session.silentSince = nil
         let payload = frame.payload.dropFirst(MirrorHeader.byteCount)
         if frame.kind == .mirrorAcknowledged {
-            let isFirstAnswer = !session.hasAnswered
-            guard let operation = payload.firstNumber, session.acknowledge(operation, through: lastOperation) else {
-                throw .malformed
-            }
-            noteSending()
-            release()
-            // A new mirror may now be ready to be synchronised, or to be listed as in sync.
-            let mayHaveAdvanced = isFirstAnswer || session.joinsAt != nil
-            if mayHaveAdvanced, mirroring?.isInSync(peer) == false { mirrors.review() }
-            if sync?.session === session { continueSync() }
-            return
+            try receiveAcknowledgement(payload, in: session)
+        } else {
+            try receiveMissingRanges(payload, in: session)
         }
-        // Any other reply lists the messages that the mirror lacks.
+    }
+
+    private func receiveAcknowledgement(
+        _ payload: UnsafeRawBufferPointer, in session: MirrorSession
+    ) throws(ClusterFrame.Failure) {
+        let isFirstAnswer = !session.hasAnswered
+        guard let operation = payload.firstNumber, session.acknowledge(operation, through: lastOperation) else {
+            throw .malformed
+        }
+        noteSending()
+        releaseWaiters()
+        // A new mirror may now be ready to be synchronised, or to be listed as in sync.
+        let mayHaveAdvanced = isFirstAnswer || session.joinsAt != nil
+        if mayHaveAdvanced, let mirroring, !mirroring.isInSync(session.node) { mirrors.review() }
+        if sync?.session === session { continueSync() }
+    }
+
+    /// Handles a mirror's list of the messages that it lacks, and sends it those messages.
+    private func receiveMissingRanges(
+        _ payload: UnsafeRawBufferPointer, in session: MirrorSession
+    ) throws(ClusterFrame.Failure) {
         guard session.phase == .comparing, let missingRanges = MirrorRanges.decode(payload) else { throw .malformed }
         session.phase = .fetching
         copy(missingRanges.flatMap { classic.entries(in: $0) }, to: session)
@@ -488,7 +504,8 @@ final class MirrorLeader {
         #if PLANTED_FAULTS
             if node.plantedFault == .confirmBeforeMirrors { return false }
         #endif
-        return mirroring?.inSync.isEmpty == false || !failedInSync.isEmpty || sessions.contains(where: \.isCounted)
+        if let mirroring, !mirroring.inSync.isEmpty { return true }
+        return !failedInSync.isEmpty || sessions.contains(where: \.isCounted)
     }
 
     /// Waits until the mirrors in sync have acknowledged all operations so far.
@@ -497,11 +514,22 @@ final class MirrorLeader {
         // Turn pending removals into operations first, so that a commit also waits for its acks to reach the mirrors.
         if case .commit = waiter { flushEnded() }
         waiting.append(Waiting(operation: lastOperation, waiter: waiter))
-        release()
+        releaseWaiters()
     }
 
     /// Notifies the waiters whose operations all mirrors in sync have acknowledged.
-    private func release() {
+    private func releaseWaiters() {
+        lastReleased = max(lastReleased, lastSafeOperation)
+        while let first = waiting.first, first.operation <= lastReleased {
+            waiting.removeFirst()
+            notify(first.waiter, isDone: true)
+        }
+    }
+
+    /// The last operation that is on every mirror that could become the leader.
+    private var lastSafeOperation: UInt64 {
+        // A failed mirror could still become the leader, so nothing new is safe until the metadata has removed it.
+        guard failedInSync.isEmpty else { return lastReleased }
         var acknowledgedByAll = lastOperation
         for home in mirroring?.inSync ?? [] {
             acknowledgedByAll = min(acknowledgedByAll, session(home.node)?.acknowledged ?? lastReleased)
@@ -509,13 +537,7 @@ final class MirrorLeader {
         for session in sessions where session.isCounted {
             acknowledgedByAll = min(acknowledgedByAll, session.acknowledged)
         }
-        // A failed mirror could still become the leader, so release nothing new until the metadata has removed it.
-        if !failedInSync.isEmpty { acknowledgedByAll = lastReleased }
-        lastReleased = max(lastReleased, acknowledgedByAll)
-        while let first = waiting.first, first.operation <= lastReleased {
-            waiting.removeFirst()
-            notify(first.waiter, isDone: true)
-        }
+        return acknowledgedByAll
     }
 
     private func notify(_ waiter: MirrorWaiter, isDone: Bool) {

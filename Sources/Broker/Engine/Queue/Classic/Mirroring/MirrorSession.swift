@@ -66,6 +66,8 @@ final class MirrorSession {
 
     /// The estimated bytes that an item takes besides its content.
     private static let overheadBytes = 64
+    /// The size of the id that a record has in place of a chunked body.
+    private static let bodyIDBytes = 8
 
     init(node: UInt32, number: UInt64, index: UInt64, isCounted: Bool, after operation: UInt64) {
         self.node = node
@@ -117,7 +119,7 @@ final class MirrorSession {
     var backlog: Int { waitingBytes + inFlightBytes }
     /// Whether an operation below the limit can be sent now.
     func maySend(below limit: UInt64) -> Bool {
-        guard phase == .streaming, items.first.map({ $0.operation < limit }) == true, !isFetchingChunk else {
+        guard phase == .streaming, let nextItem = items.first, nextItem.operation < limit, !isFetchingChunk else {
             return false
         }
         // The mirror acknowledges a message only when it has all chunks, so the remaining chunks may exceed the window.
@@ -165,30 +167,44 @@ final class MirrorSession {
             let shape = MessageRecord.shape(of: memory)
             if !hasBegunChunked {
                 begin(.message)
-                // For a chunked message, leave out the body's 8-byte id; see `MirrorOperation.Kind.message`.
-                let count = shape.journaledBytes - (shape.isChunked ? 8 : 0)
+                // For a chunked message, leave out the body's id; see `MirrorOperation.Kind.message`.
+                let count = shape.journaledBytes - (shape.isChunked ? Self.bodyIDBytes : 0)
                 MirrorOperation.Message(sequence: sequence, wallExpiry: wallExpiry, flags: flags, size: count)
                     .encode(into: &bytes)
                 bytes += UnsafeRawBufferPointer(start: memory + MessageRecord.memoryBytes, count: count)
                 hasBegunChunked = shape.isChunked
             }
-            guard shape.isChunked else { break }
-            // Write only one chunk per call, because a chunk fills about one frame.
-            guard let chunk = node.store.bodies.chunkMemory(nextChunk, of: record, shape, ready: { _ in ready() })
-            else {
-                isFetchingChunk = true
-                return false
+            if shape.isChunked {
+                // Write only one chunk per call, because a chunk fills about one frame.
+                guard let chunk = nextChunkBytes(of: record, shape, in: node, ready: ready) else { return false }
+                begin(.chunk)
+                bytes.appendNumber(UInt32(chunk.count))
+                bytes += chunk
+                guard advanceChunk(of: shape) else { return false }
             }
-            begin(.chunk)
-            let count = MessageRecord.chunkBytes(nextChunk, of: shape.bodyBytes)
-            bytes.appendNumber(UInt32(count))
-            bytes += UnsafeRawBufferPointer(start: node.store.memory.bytes(of: chunk), count: count)
-            nextChunk += 1
-            guard nextChunk == shape.chunkCount else { return false }
-            nextChunk = 0
-            hasBegunChunked = false
+            node.store.release(record)
         }
-        if case .message(let record, _, _, _) = item.content { node.store.release(record) }
+        return true
+    }
+
+    /// The next chunk of a message's body. Returns nil if it is being read back, in which case `ready` is called later.
+    private func nextChunkBytes(
+        of record: RecordPosition, _ shape: MessageRecord.Shape, in node: Node, ready: @escaping () -> Void
+    ) -> UnsafeRawBufferPointer? {
+        guard let chunk = node.store.bodies.chunkMemory(nextChunk, of: record, shape, ready: { _ in ready() }) else {
+            isFetchingChunk = true
+            return nil
+        }
+        let count = MessageRecord.chunkBytes(nextChunk, of: shape.bodyBytes)
+        return UnsafeRawBufferPointer(start: node.store.memory.bytes(of: chunk), count: count)
+    }
+
+    /// Counts a chunk as written. Returns whether it was the message's last one.
+    private func advanceChunk(of shape: MessageRecord.Shape) -> Bool {
+        nextChunk += 1
+        guard nextChunk == shape.chunkCount else { return false }
+        nextChunk = 0
+        hasBegunChunked = false
         return true
     }
 

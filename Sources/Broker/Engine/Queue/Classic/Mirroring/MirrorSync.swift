@@ -44,24 +44,10 @@ final class MirrorSync {
     /// Sends as many messages as the mirror's window allows. Returns whether the mirror has acknowledged all messages.
     func proceed() -> Bool {
         guard !isOver, !isReading else { return false }
-        while !requeuedEntries.isEmpty, session.backlog < Limits.mirrorWindowBytes {
-            let part = Array(requeuedEntries.suffix(node.slice(Limits.mirrorCopiedPerSlice)))
-            requeuedEntries.removeLast(part.count)
-            sendReady(part.compactMap { classic.entry($0.sequence) })
-            if isReading { return false }
-        }
-        while !hasSentReady, session.backlog < Limits.mirrorWindowBytes {
-            let entries = classic.readyEntries(
-                after: scannedUpTo, through: classic.highestSequence(ofArrival: session.predatesThrough),
-                limit: node.slice(Limits.mirrorCopiedPerSlice))
-            guard let lastEntry = entries.last else {
-                hasSentReady = true
-                break
-            }
-            scannedUpTo = lastEntry.sequence
-            sendReady(entries.filter { $0.arrival <= session.predatesThrough })
-            if isReading { return false }
-        }
+        sendRequeued()
+        if isReading { return false }
+        continueScanOfReady()
+        if isReading { return false }
         if hasSentReady, !hasSentUnacked {
             sendUnacked()
             return false
@@ -75,9 +61,33 @@ final class MirrorSync {
         return false
     }
 
+    /// Sends the next ready messages, until the mirror's window is full or some must be read back.
+    private func continueScanOfReady() {
+        while !isReading, !hasSentReady, session.backlog < Limits.mirrorWindowBytes {
+            let entries = classic.readyEntries(
+                after: scannedUpTo, through: classic.highestSequence(ofArrival: session.predatesThrough),
+                limit: node.slice(Limits.mirrorCopiedPerSlice))
+            guard let lastEntry = entries.last else {
+                hasSentReady = true
+                return
+            }
+            scannedUpTo = lastEntry.sequence
+            sendReady(entries.filter { $0.arrival <= session.predatesThrough })
+        }
+    }
+
+    /// Sends requeued messages, until the mirror's window is full or some must be read back.
+    private func sendRequeued() {
+        while !isReading, !requeuedEntries.isEmpty, session.backlog < Limits.mirrorWindowBytes {
+            let part = Array(requeuedEntries.suffix(node.slice(Limits.mirrorCopiedPerSlice)))
+            requeuedEntries.removeLast(part.count)
+            sendReady(part.compactMap { classic.entry($0.sequence) })
+        }
+    }
+
     /// Sends messages that are waiting in the queue. Sets `isReading` if some must be read back first.
     private func sendReady(_ entries: [QueueEntry]) {
-        read(entries, isMissingAFailure: true, currentEntry: { [self] entry in classic.entry(entry.sequence) })
+        readAndSend(entries, isMissingAFailure: true, currentEntry: { [self] entry in classic.entry(entry.sequence) })
     }
 
     /// Sends the messages that clients hold, and those that wait to be dead-lettered.
@@ -108,7 +118,7 @@ final class MirrorSync {
 
     private func readUnacked(_ entries: [QueueEntry]) {
         readAttempts += 1
-        read(
+        readAndSend(
             entries, isMissingAFailure: readAttempts >= Self.maxReadAttempts,
             currentEntry: { [self] entry in settledSequences.contains(entry.sequence) ? nil : entry }
         ) { [self] foundAll in
@@ -131,7 +141,7 @@ final class MirrorSync {
     ///   - currentEntry: Returns a message's current entry; nil if the message has been removed, and perhaps its
     ///     journal record with it.
     ///   - completed: Called after the messages have been read from the journal, with whether all were found.
-    private func read(
+    private func readAndSend(
         _ entries: [QueueEntry], isMissingAFailure: Bool, currentEntry: @escaping (QueueEntry) -> QueueEntry?,
         completed: @escaping (Bool) -> Void = { _ in }
     ) {
@@ -142,29 +152,40 @@ final class MirrorSync {
         classic.fetch(coldEntries) { [self] fetch in
             isReading = false
             guard !isOver, !queue.isDeleted else { return }
-            var movedEntries: [QueueEntry] = []
-            var foundAll = true
-            for (place, entry) in coldEntries.enumerated() {
-                guard let latestEntry = currentEntry(entry) else { continue }
-                if !latestEntry.isCold {
-                    copy(latestEntry)
-                } else if latestEntry.location != entry.location {
-                    movedEntries.append(latestEntry)
-                } else if let warmEntry = warmed(entry, from: fetch, place, isMissingAFailure: isMissingAFailure) {
-                    copy(warmEntry)
-                    node.store.release(warmEntry.record)
-                } else {
-                    foundAll = false
-                }
-            }
+            let (movedEntries, foundAll) = sendFetched(
+                coldEntries, from: fetch, isMissingAFailure: isMissingAFailure, currentEntry: currentEntry)
             if !movedEntries.isEmpty {
-                return read(
+                return readAndSend(
                     movedEntries, isMissingAFailure: isMissingAFailure, currentEntry: currentEntry, completed: completed
                 )
             }
             completed(foundAll)
             leader.continueSync()
         }
+    }
+
+    /// Sends the messages that `readAndSend` has fetched. Returns those that compaction has moved meanwhile, and
+    /// whether all others were found.
+    private func sendFetched(
+        _ coldEntries: [QueueEntry], from fetch: JournalFetch, isMissingAFailure: Bool,
+        currentEntry: (QueueEntry) -> QueueEntry?
+    ) -> (movedEntries: [QueueEntry], foundAll: Bool) {
+        var movedEntries: [QueueEntry] = []
+        var foundAll = true
+        for (place, entry) in coldEntries.enumerated() {
+            guard let latestEntry = currentEntry(entry) else { continue }
+            if !latestEntry.isCold {
+                copy(latestEntry)
+            } else if latestEntry.location != entry.location {
+                movedEntries.append(latestEntry)
+            } else if let warmEntry = warmed(entry, from: fetch, place, isMissingAFailure: isMissingAFailure) {
+                copy(warmEntry)
+                node.store.release(warmEntry.record)
+            } else {
+                foundAll = false
+            }
+        }
+        return (movedEntries, foundAll)
     }
 
     /// The entry of a message that was read back; nil if the journal does not have it at that location.
@@ -205,6 +226,6 @@ final class MirrorSync {
     }
 
     func purged(_ ranges: [ClosedRange<UInt64>]) {
-        copiedSequences = copiedSequences.filter { !ranges.hold($0) }  // order-free: each is looked at alone
+        copiedSequences = copiedSequences.filter { !ranges.hold($0) }  // order-free: the result is a set.
     }
 }

@@ -44,21 +44,24 @@ final class MirroredDeadLetter {
         // Wait until this node has applied all metadata changes that arrived together.
         leader.node.later(
             .control { [self] node in
-                // If the source queue has a new leader too, that leader still has the original message, so no dead
-                // letter is needed.
-                guard queue.isLocal, let target = currentTarget?.queue else {
-                    pendingTargets = []
-                    goOn(isDone: true)
-                    return true
-                }
-                var repeatedLetter = letter
-                repeatedLetter.queues = [target]
-                if let record = repeatedLetter.message.record { node.store.memory.retain(record) }
-                var transaction = Transaction()
-                transaction.publishes = [repeatedLetter]
-                let end = TransactionEnd(committing: transaction) { [self] isWhole in goOn(isDone: isWhole) }
-                node.later(.endTransaction(end))
+                commitLetterAgain(in: node)
                 return true
             })
+    }
+
+    private func commitLetterAgain(in node: Node) {
+        // If the source queue has a new leader too, that leader still has the original message, so no dead letter is
+        // needed.
+        guard queue.isLocal, let target = currentTarget?.queue else {
+            pendingTargets = []
+            return goOn(isDone: true)
+        }
+        var repeatedLetter = letter
+        repeatedLetter.queues = [target]
+        if let record = repeatedLetter.message.record { node.store.memory.retain(record) }
+        var transaction = Transaction()
+        transaction.publishes = [repeatedLetter]
+        let end = TransactionEnd(committing: transaction) { [self] isWhole in goOn(isDone: isWhole) }
+        node.later(.endTransaction(end))
     }
 }

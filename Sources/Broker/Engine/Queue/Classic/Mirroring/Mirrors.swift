@@ -77,8 +77,8 @@ final class Mirrors {
     func peerDown(_ peer: UInt32) {
         downFrom[peer] = node.now.nanoseconds
         for id in waiting.keys.sorted() {
-            waiting[id]?.removeAll { $0.peer == peer }
-            if waiting[id]?.isEmpty == true { waiting[id] = nil }
+            let otherFrames = waiting[id, default: []].filter { $0.peer != peer }
+            waiting[id] = otherFrames.isEmpty ? nil : otherFrames
         }
         for queue in mirroredQueues {
             queue.mirrorLeader?.peerDown(peer)
@@ -149,21 +149,22 @@ final class Mirrors {
         mayDispatchWaiting = false
         for id in waiting.keys.sorted() {
             var frames = waiting.removeValue(forKey: id) ?? []
-            while let frame = frames.first {
-                let wasDispatched = frame.payload.withUnsafeBytes { payload in
-                    // The header was validated on arrival, so only the index check can fail here.
-                    guard let header = MirrorHeader(payload), node.topology.index >= header.index else { return false }
-                    do throws(ClusterFrame.Failure) {
-                        try dispatch(frame.kind, id, payload, header, from: frame.peer)
-                    } catch {
-                        member.linkReset(frame.peer)
-                    }
-                    return true
-                }
-                guard wasDispatched else { break }
-                frames.removeFirst()
-            }
+            while let frame = frames.first, dispatchIfReady(frame, toQueue: id) { frames.removeFirst() }
             if !frames.isEmpty { waiting[id] = frames }
+        }
+    }
+
+    /// Hands a waiting frame to its mirror. Returns false if it refers to metadata that is not applied here yet.
+    private func dispatchIfReady(_ frame: Waiting, toQueue id: UInt64) -> Bool {
+        frame.payload.withUnsafeBytes { payload in
+            // The header was validated on arrival, so only the index check can fail here.
+            guard let header = MirrorHeader(payload), node.topology.index >= header.index else { return false }
+            do throws(ClusterFrame.Failure) {
+                try dispatch(frame.kind, id, payload, header, from: frame.peer)
+            } catch {
+                member.linkReset(frame.peer)
+            }
+            return true
         }
     }
 
@@ -184,18 +185,22 @@ final class Mirrors {
         let leaders = sending
         sending.removeAll(keepingCapacity: true)
         for leader in leaders { leader.send() }
-        // Publishers are paused when a mirror's backlog exceeds the limit, and resume once all are down to half of it.
         if node.isMirrorBehind {
-            let isStillBehind = mirroredQueues.contains {
-                ($0.mirrorLeader?.backlog ?? 0) > Limits.mirrorBacklogBytes / 2
-            }
-            guard !isStillBehind else { return }
-            node.isMirrorBehind = false
-            node.store.resumeWriters()
-            if !node.alarms.isShort { node.resumeReading() }
+            resumePublishersIfCaughtUp()
         } else {
             node.isMirrorBehind = leaders.contains { $0.backlog > Limits.mirrorBacklogBytes }
         }
+    }
+
+    /// Resumes the publishers that a mirror's backlog has paused, once all backlogs are down to half of the limit.
+    private func resumePublishersIfCaughtUp() {
+        let isStillBehind = mirroredQueues.contains {
+            ($0.mirrorLeader?.backlog ?? 0) > Limits.mirrorBacklogBytes / 2
+        }
+        guard !isStillBehind else { return }
+        node.isMirrorBehind = false
+        node.store.resumeWriters()
+        if !node.alarms.isShort { node.resumeReading() }
     }
 
     /// This node is stopping: stops waiting for mirrors that have been sent everything.
@@ -256,15 +261,20 @@ final class Mirrors {
                 // Only the leader of the metadata promotes a mirror. This node keeps checking, because it may become
                 // that leader.
                 isUnsettled = true
-                if mayPromote, isDown(mirroring.leader.node, at: time),
-                    let newLeader = successor(in: mirroring, of: queue), member.metadata.applied.hasStarted(newLeader)
-                {
-                    changes.append(MirrorChange(queue: queue.id, epoch: mirroring.epoch, kind: .promoted(newLeader)))
-                }
+                if mayPromote, let change = promotion(for: queue, mirroring, at: time) { changes.append(change) }
             }
         }
         request(changes, at: time)
         if isUnsettled || !changes.isEmpty { reviewAt = reviewAt ?? time + Limits.mirrorReviewNanoseconds }
+    }
+
+    /// The change that replaces a queue's failed leader; nil if it does not count as down yet or no mirror can take
+    /// over.
+    private func promotion(for queue: Queue, _ mirroring: QueueMirroring, at time: UInt64) -> MirrorChange? {
+        guard isDown(mirroring.leader.node, at: time), let newLeader = successor(in: mirroring, of: queue),
+            member.metadata.applied.hasStarted(newLeader)
+        else { return nil }
+        return MirrorChange(queue: queue.id, epoch: mirroring.epoch, kind: .promoted(newLeader))
     }
 
     /// Proposes the changes to the metadata log, except those that were proposed only recently.
@@ -281,9 +291,13 @@ final class Mirrors {
             }
         }
         requestedAt = requestTimes
-        for start in stride(from: 0, to: dueChanges.count, by: Limits.mirrorChanges) {
-            let end = min(dueChanges.count, start + Limits.mirrorChanges)
-            member.metadata.propose(mirrors: Array(dueChanges[start..<end]))
+        proposeInBatches(dueChanges)
+    }
+
+    private func proposeInBatches(_ changes: [MirrorChange]) {
+        for start in stride(from: 0, to: changes.count, by: Limits.mirrorChanges) {
+            let end = min(changes.count, start + Limits.mirrorChanges)
+            member.metadata.propose(mirrors: Array(changes[start..<end]))
         }
     }
 

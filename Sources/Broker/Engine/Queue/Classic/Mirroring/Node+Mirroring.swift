@@ -87,6 +87,9 @@ extension Node {
 
     /// The leaders of mirrored queues whose mirrors must have a publish before it is confirmed.
     func mirrorsAwaited(_ queues: [Queue]) -> [MirrorLeader] {
-        queues.compactMap { $0.mirrorLeader?.mustWait == true ? $0.mirrorLeader : nil }
+        queues.compactMap { queue in
+            guard let leader = queue.mirrorLeader, leader.mustWait else { return nil }
+            return leader
+        }
     }
 }

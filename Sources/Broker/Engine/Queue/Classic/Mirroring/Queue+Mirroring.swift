@@ -76,7 +76,7 @@ extension Queue {
 
     /// Keeps a copy of the queue if the metadata lists this node as a mirror. Otherwise discards the mirror's copy.
     private func follow(in mirrors: Mirrors) {
-        if mirroring?.isMirror(node.number) == true {
+        if let mirroring, mirroring.isMirror(node.number) {
             if let copy = storedOrNew(), copy.mirror == nil { copy.mirror = Mirror(copy, in: mirrors) }
             mirrors.noteFeeding()
         } else if let copy = stored, let mirror = copy.mirror.take() {
@@ -88,24 +88,32 @@ extension Queue {
     /// This node no longer leads the queue. It discards its messages, because the new leader's copy is authoritative.
     private func standDown(_ classic: ClassicQueue, for leader: UInt32, in mirrors: Mirrors) {
         classic.endLeading(isDone: false)
+        markDeliveriesStale(in: mirrors)
+        classic.discardReady()
+        classic.dropRejected()
+        classic.rotation.removeAll()
+        switchLeader(to: leader)
+        cancelConsumersOfOtherNodes()
+        follow(in: mirrors)
+        reattachConsumers()
+    }
+
+    /// Cancels the consumers of other nodes' clients, so that their nodes move them to the new leader.
+    private func cancelConsumersOfOtherNodes() {
+        for consumer in subscribed where consumer.channel.connection.isRelay {
+            consumer.channel.queueDeleted(under: consumer)
+            node.noteDirty(consumer.channel.connection)
+        }
+    }
+
+    /// Ends this node's term as leader for its unacknowledged deliveries; see `isStale`.
+    private func markDeliveriesStale(in mirrors: Mirrors) {
         if unackedCount > 0 { mirrors.disownDeliveries() }
         relayedUnacked += unackedCount
         unackedCount = 0
         unackedBytes = 0
         unackedPersistentBytes = 0
         termFlag ^= QueueEntry.oddTerm
-        classic.discardReady()
-        classic.dropRejected()
-        classic.rotation.removeAll()
-        switchLeader(to: leader)
-        // Consumers of other nodes' clients are cancelled, and their nodes move them to the new leader.
-        // `reattachConsumers` moves the consumers of this node's clients.
-        for consumer in subscribed where consumer.channel.connection.isRelay {
-            consumer.channel.queueDeleted(under: consumer)
-            node.noteDirty(consumer.channel.connection)
-        }
-        follow(in: mirrors)
-        reattachConsumers()
     }
 
     /// This mirror is promoted to leader. It delivers from its copy, including the messages that clients of the old
@@ -152,7 +160,7 @@ extension Queue {
 
     /// Whether a consumer moves to the next leader when the queue's leader fails.
     func keeps(_ consumer: Consumer) -> Bool {
-        guard !isDeleted, mirroring?.isMirrored == true else { return false }
+        guard !isDeleted, let mirroring, mirroring.isMirrored else { return false }
         // RabbitMQ, "Classic Queue Mirroring": cancellation of consumers.
         if case .boolean(true)? = consumer.arguments[ConsumerArguments.cancelOnFailover] { return false }
         return true

@@ -20,6 +20,8 @@ struct QueueMirroring: Hashable, Sendable {
     /// The position of the epoch within an arrival number (see `QueueEntry.sequence`); the bits below it count
     /// messages. This keeps the sequences of a queue's messages unique even across leaders.
     static let epochShift: UInt64 = 40
+    /// An epoch must fit between `epochShift` and bit 62, because all sequences are below 2^62.
+    private static let epochBits: UInt64 = 22
 
     /// The first epoch of a queue.
     init(leader: QueueHome, index: UInt64, inSync: [QueueHome] = []) {
@@ -58,14 +60,14 @@ struct QueueMirroring: Hashable, Sendable {
             inSync.append(unsynchronised.remove(at: place).home)
         case .lost(let node):
             guard isMirror(node) else { return false }
-            forget(node)
+            removeMirror(on: node)
         case .promoted(let home):
             if !isInSync(home.node) {
                 guard mayLoseMessages, isMirror(home.node) else { return false }
                 // The other mirrors may have messages that the new leader lacks, or lack some that it has.
                 inSync = []
             }
-            lead(home, at: index)
+            beginEpoch(ledBy: home, at: index)
         }
         return true
     }
@@ -87,42 +89,47 @@ struct QueueMirroring: Hashable, Sendable {
         if hasLostMessages { result.inSync.removeAll(where: isEarlierIncarnation) }
         guard isEarlierIncarnation(leader) else { return result }
 
-        let newLeader: QueueHome
-        if let runningMirror = result.inSync.first(where: up.contains) {
-            newLeader = runningMirror
-        } else if hasLostMessages, let oldestMirror = result.inSync.first {
-            // The mirror may have restarted too. For a durable queue it still has the messages on its disk, so use its
-            // current incarnation.
-            let currentIncarnation = isDurable ? up.first { $0.node == oldestMirror.node } : nil
-            newLeader = currentIncarnation ?? oldestMirror
-        } else if isDurable {
-            newLeader = restartedNode
-        } else {
-            return nil
-        }
-        result.lead(newLeader, at: index)
+        guard
+            let newLeader = result.leaderAfterRestart(
+                of: restartedNode, isDurable: isDurable, hasLostMessages: hasLostMessages, up: up)
+        else { return nil }
+        result.beginEpoch(ledBy: newLeader, at: index)
         if newLeader.node != restartedNode.node {
             result.unsynchronised.append(JoiningMirror(home: restartedNode, index: index))
         }
         return result
     }
 
+    /// Chooses the next leader after the leader's node has restarted; nil if no node has the queue any more.
+    private func leaderAfterRestart(
+        of restartedNode: QueueHome, isDurable: Bool, hasLostMessages: Bool, up: [QueueHome]
+    ) -> QueueHome? {
+        if let runningMirror = inSync.first(where: up.contains) { return runningMirror }
+        if hasLostMessages, let oldestMirror = inSync.first {
+            // The mirror may have restarted too. For a durable queue it still has the messages on its disk, so use its
+            // current incarnation.
+            let currentIncarnation = isDurable ? up.first { $0.node == oldestMirror.node } : nil
+            return currentIncarnation ?? oldestMirror
+        }
+        return isDurable ? restartedNode : nil
+    }
+
     /// The leader is gone permanently: the oldest mirror in sync becomes the leader. Nil if there is none.
     func succeeded(at index: UInt64) -> QueueMirroring? {
         guard let newLeader = inSync.first else { return nil }
         var result = self
-        result.lead(newLeader, at: index)
+        result.beginEpoch(ledBy: newLeader, at: index)
         return result
     }
 
-    private mutating func lead(_ home: QueueHome, at index: UInt64) {
-        forget(home.node)
+    private mutating func beginEpoch(ledBy home: QueueHome, at index: UInt64) {
+        removeMirror(on: home.node)
         leader = home
         epoch += 1
         self.index = index
     }
 
-    private mutating func forget(_ node: UInt32) {
+    private mutating func removeMirror(on node: UInt32) {
         inSync.removeAll { $0.node == node }
         unsynchronised.removeAll { $0.node == node }
     }
@@ -207,7 +214,7 @@ extension QueueMirroring {
             unsynchronised.append(JoiningMirror(home: home, index: try reader.readUInt64()))
         }
         // A higher epoch would not fit into a sequence.
-        guard epoch >> 22 == 0 else { throw .malformed }
+        guard epoch >> Self.epochBits == 0 else { throw .malformed }
     }
 }
 

@@ -62,7 +62,7 @@ struct HeldDeliveries: ~Copyable {
         sequence = self.sequence(inBlockAt: place, slot: slot) + 1
         blocks[place].bits &= ~(1 << UInt32(slot))
         count &-= 1
-        if blocks[place].bits == 0 { emptied(place) }
+        if blocks[place].bits == 0 { freeBlock(at: place) }
         return entry
     }
 
@@ -86,7 +86,7 @@ struct HeldDeliveries: ~Copyable {
         let blockNumber = sequence >> Self.shift
         var place = first
         if blocks[place].number < blockNumber {
-            place = search(blockNumber)
+            place = firstBlockIndex(from: blockNumber)
             guard place < blocks.count else { return nil }
         }
         var bits = blocks[place].bits
@@ -106,7 +106,7 @@ struct HeldDeliveries: ~Copyable {
     }
 
     /// The index of the first block whose number is at least `number`.
-    private func search(_ number: UInt64) -> Int {
+    private func firstBlockIndex(from number: UInt64) -> Int {
         // Usually no block in between has been removed, so the index follows from the block's number.
         let guess = number - blocks[first].number
         if guess < UInt64(blocks.count - first), blocks[first + Int(guess)].number == number {
@@ -135,7 +135,7 @@ struct HeldDeliveries: ~Copyable {
     }
 
     @inline(never)
-    private mutating func emptied(_ place: Int) {
+    private mutating func freeBlock(at place: Int) {
         if spare == nil { spare = blocks[place].entries } else { blocks[place].entries?.deallocate() }
         blocks[place].entries = nil
         emptyBlockCount += 1

@@ -30,6 +30,10 @@ struct QuorumBatchHeader {
 
 /// One command of a batch. It refers to the batch's bytes without copying them.
 struct QuorumCommand {
+    /// The size of a 64-bit field, such as a consumer, a sequence, a lifetime or a transaction.
+    private static var numberBytes: Int { 8 }
+    private static var priorityBytes: Int { 4 }
+
     let kind: QuorumBatch.Kind
     let flags: UInt8
     let small: UInt16
@@ -53,20 +57,25 @@ struct QuorumCommand {
         self.small = small
         self.size = size
         offset = place + QuorumBatch.commandBytes
-        // These sizes follow the table of commands in the documentation of `QuorumBatch`.
-        switch kind {
-        case .enqueue: byteCount = Int(size) + (flags & QuorumBatch.Flags.expires != 0 ? 8 : 0)
-        case .attach: byteCount = 12 + Int(small)
-        case .detach, .end: byteCount = flags & QuorumBatch.Flags.delivered != 0 ? 16 : 8
-        case .get, .nodeDown, .deadLettersTaken: byteCount = 8
-        case .settle: byteCount = 8 + Int(size) * QuorumBatch.rangeBytes
-        case .prepare: byteCount = 16 + Int(size) * QuorumBatch.rangeBytes
-        case .abort: byteCount = PreparedName.byteCount
-        case .limit: byteCount = QuorumLimits.byteCount
-        case .purge, .tick, .deleteIf: byteCount = 0
-        case .transactions: byteCount = Int(size)
-        }
+        byteCount = Self.dataBytes(of: kind, flags: flags, small: small, size: size)
         guard batch.count - offset >= byteCount else { return nil }
+    }
+
+    /// The size of a command's data. It follows the table of commands in the documentation of `QuorumBatch`.
+    @inline(__always)
+    private static func dataBytes(of kind: QuorumBatch.Kind, flags: UInt8, small: UInt16, size: UInt32) -> Int {
+        switch kind {
+        case .enqueue: Int(size) + (flags & QuorumBatch.Flags.expires != 0 ? numberBytes : 0)
+        case .attach: numberBytes + priorityBytes + Int(small)
+        case .detach, .end: flags & QuorumBatch.Flags.delivered != 0 ? 2 * numberBytes : numberBytes
+        case .get, .nodeDown, .deadLettersTaken: numberBytes
+        case .settle: numberBytes + Int(size) * QuorumBatch.rangeBytes
+        case .prepare: 2 * numberBytes + Int(size) * QuorumBatch.rangeBytes
+        case .abort: PreparedName.byteCount
+        case .limit: QuorumLimits.byteCount
+        case .purge, .tick, .deleteIf: 0
+        case .transactions: Int(size)
+        }
     }
 
     /// The first field of the command's data: a consumer, an incarnation, a lifetime or a dead letter's number.
@@ -76,7 +85,7 @@ struct QuorumCommand {
     /// Reads the fields after the first one. `init` has checked that they are there.
     @inline(__always)
     private func laterFields(_ batch: UnsafeRawBufferPointer, skipping bytes: Int = 0) -> ByteReader {
-        ByteReader(batch, at: offset + 8 + bytes)
+        ByteReader(batch, at: offset + Self.numberBytes + bytes)
     }
 
     /// The fields of an `attach` that follow its consumer.
@@ -104,7 +113,7 @@ struct QuorumCommand {
 
     // MARK: Enqueue
 
-    var messageOffset: Int { flags & QuorumBatch.Flags.expires != 0 ? offset + 8 : offset }
+    var messageOffset: Int { flags & QuorumBatch.Flags.expires != 0 ? offset + Self.numberBytes : offset }
 
     func message(_ batch: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
         UnsafeRawBufferPointer(rebasing: batch[messageOffset..<messageOffset + Int(size)])

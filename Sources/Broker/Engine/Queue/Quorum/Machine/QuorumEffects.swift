@@ -92,7 +92,7 @@ struct QuorumEffects {
 
     /// Records that consumers have ended. Skips `basic.get` pseudo-consumers; their node finds out on its next get.
     mutating func end(_ consumers: ContiguousArray<QuorumConsumer>) {
-        // order-free: an array
+        // order-free: `consumers` is an array.
         for consumer in consumers where !consumer.isForGets {
             ended.append((consumer.node, consumer.incarnation, consumer.id))
         }

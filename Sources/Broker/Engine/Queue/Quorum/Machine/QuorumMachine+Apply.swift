@@ -10,7 +10,7 @@ extension QuorumMachine {
             if hasExpiring { dropExpired() }
             let isFromLeader = header.node == 0
             if isFromLeader {
-                applyOwn(bytes, header, effects: &effects)
+                applyLeaderCommands(bytes, header, effects: &effects)
             } else {
                 apply(bytes, header, slot: slot, effects: &effects)
             }
@@ -20,7 +20,7 @@ extension QuorumMachine {
     }
 
     /// Applies the leader's own commands. They have no numbers, so a repeated command is applied again.
-    private mutating func applyOwn(
+    private mutating func applyLeaderCommands(
         _ bytes: UnsafeRawBufferPointer, _ header: QuorumBatchHeader, effects: inout QuorumEffects
     ) {
         var place = QuorumBatch.headerBytes
@@ -97,10 +97,13 @@ extension QuorumMachine {
             }
         }
         origin.next = max(firstNewNumber, header.end)
-        if origin.next > 1 {
-            effects.confirm(
-                QuorumEffects.Place(node: origin.node, incarnation: origin.incarnation, number: origin.next - 1))
-        }
+        confirmAppliedCommands(of: origin, effects: &effects)
+    }
+
+    private func confirmAppliedCommands(of origin: QuorumOrigin, effects: inout QuorumEffects) {
+        guard origin.next > 1 else { return }
+        effects.confirm(
+            QuorumEffects.Place(node: origin.node, incarnation: origin.incarnation, number: origin.next - 1))
     }
 
     @inline(__always)
@@ -122,7 +125,7 @@ extension QuorumMachine {
             }
         case .get: get(command, bytes, number, of: origin, effects: &effects)
         case .purge: answer(number, of: origin, .purged, UInt64(purge()), effects: &effects)
-        case .deleteIf: mayDelete(command, number, of: origin, effects: &effects)
+        case .deleteIf: answerDeleteIf(command, number, of: origin, effects: &effects)
         case .prepare: prepare(command, bytes, number, of: origin, effects: &effects)
         case .abort: if let name = PreparedName(bytes.dropFirst(command.offset)) { abort(name, of: origin) }
         case .transactions: enqueueTransactions(command, bytes, of: origin, slot: slot, effects: &effects)
@@ -139,10 +142,11 @@ extension QuorumMachine {
         effects: inout QuorumEffects
     ) {
         origin.store(QuorumOrigin.Stored(number: number, kind: kind, value: value, second: second))
-        tell(number, of: origin, kind, value, second, effects: &effects)
+        emitAnswer(number, of: origin, kind, value, second, effects: &effects)
     }
 
-    private func tell(
+    /// Adds an answer to the effects without storing it.
+    private func emitAnswer(
         _ number: UInt64, of origin: QuorumOrigin, _ kind: QuorumAnswer, _ value: UInt64, _ second: UInt64,
         effects: inout QuorumEffects
     ) {
@@ -161,9 +165,9 @@ extension QuorumMachine {
         switch command.kind {
         case .attach, .get, .purge, .deleteIf, .prepare:
             guard let storedAnswer = origin.answer(to: number), let kind = storedAnswer.kind else {
-                return tell(number, of: origin, .forgotten, 0, 0, effects: &effects)
+                return emitAnswer(number, of: origin, .forgotten, 0, 0, effects: &effects)
             }
-            tell(number, of: origin, kind, storedAnswer.value, storedAnswer.second, effects: &effects)
+            emitAnswer(number, of: origin, kind, storedAnswer.value, storedAnswer.second, effects: &effects)
             // The delivery may have been lost with its answer.
             if kind == .got, let consumer = origin.consumer(command.number(bytes)),
                 let delivery = consumer.held.first(from: storedAnswer.value), delivery.sequence == storedAnswer.value
@@ -226,7 +230,7 @@ extension QuorumMachine {
         return count
     }
 
-    private func mayDelete(
+    private func answerDeleteIf(
         _ command: QuorumCommand, _ number: UInt64, of origin: QuorumOrigin, effects: inout QuorumEffects
     ) {
         if command.flags & QuorumBatch.Flags.ifUnused != 0, consumerCount > 0 {

@@ -70,16 +70,19 @@ extension QuorumMachine {
             return answer(number, of: origin, .empty, effects: &effects)
         }
         let isAutomaticAck = command.flags & QuorumBatch.Flags.automaticAck != 0
-        let consumer =
-            existingConsumer
-            ?? QuorumConsumer(
-                node: origin.node, incarnation: origin.incarnation, id: id, isAutomaticAck: isAutomaticAck,
-                isForGets: true)
-        if existingConsumer == nil { origin.add(consumer) }
+        let consumer = existingConsumer ?? addPseudoConsumer(id, to: origin, isAutomaticAck: isAutomaticAck)
         if isAutomaticAck { totals.gotNoAck &+= 1 } else { totals.got &+= 1 }
         let sequence = consumer.nextSequence
         assign(entry, to: consumer, effects: &effects)
         answer(number, of: origin, .got, sequence, UInt64(readyCount), effects: &effects)
+    }
+
+    /// Adds the consumer that holds a channel's `basic.get` deliveries.
+    private func addPseudoConsumer(_ id: UInt64, to origin: QuorumOrigin, isAutomaticAck: Bool) -> QuorumConsumer {
+        let consumer = QuorumConsumer(
+            node: origin.node, incarnation: origin.incarnation, id: id, isAutomaticAck: isAutomaticAck, isForGets: true)
+        origin.add(consumer)
+        return consumer
     }
 
     /// Sends a consumer its deliveries after `sequence` again, at most `limit` of them. A new leader needs this,

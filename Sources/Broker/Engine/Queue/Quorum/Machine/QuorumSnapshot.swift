@@ -67,7 +67,7 @@ extension QuorumMachine {
 
     private func appendNames(of consumers: some Collection<QuorumConsumer>, to bytes: inout [UInt8]) {
         bytes.appendNumber(UInt32(consumers.count))
-        // order-free: a deque
+        // order-free: `consumers` is an ordered collection.
         for consumer in consumers {
             bytes.appendNumber(consumer.node)
             bytes.appendNumber(consumer.id)
@@ -90,7 +90,7 @@ extension QuorumMachine {
             bytes.appendNumber(answer.second)
         }
         bytes.appendNumber(UInt32(origin.consumers.count))
-        // order-free: an array
+        // order-free: `consumers` is an array.
         for consumer in origin.consumers { append(consumer, to: &bytes, &holders) }
         bytes.appendNumber(UInt32(origin.prepared.count))
         for prepared in origin.prepared {
@@ -130,6 +130,9 @@ struct QuorumSnapshotWriter {
     /// A consumer with deliveries, and the offset in the head at which they are to be inserted.
     fileprivate typealias Holder = (place: Int, consumer: QuorumConsumer)
 
+    /// Room for the parts of a snapshot that `QuorumMachine.liveBytes` does not count, such as the limits and totals.
+    private static let headroomBytes = 1024
+
     /// The encoded snapshot without its messages, and how many of these bytes have been written.
     private var head: [UInt8] = []
     private var headWritten = 0
@@ -144,11 +147,21 @@ struct QuorumSnapshotWriter {
     mutating func write(_ machine: borrowing QuorumMachine, atMost limit: Int, to bytes: inout [UInt8]) -> Bool {
         if head.isEmpty {
             // Reserves room for the whole snapshot, so that it is not copied as it grows.
-            bytes.reserveCapacity(machine.liveBytes + 1024)
+            bytes.reserveCapacity(machine.liveBytes + Self.headroomBytes)
             machine.appendHead(to: &head, &holders)
         }
         // The size of `bytes` at which this call stops. The comparison prevents an overflow.
         let end = limit < .max - bytes.count ? bytes.count + limit : .max
+        guard writeHeldDeliveries(of: machine, until: end, to: &bytes) else { return false }
+        writeHead(through: head.count, to: &bytes)
+        return writeQueuedMessages(of: machine, until: end, to: &bytes)
+    }
+
+    /// Writes the consumers' deliveries, each after its part of the head. Returns false if `bytes` reached the size
+    /// `end` first.
+    private mutating func writeHeldDeliveries(
+        of machine: borrowing QuorumMachine, until end: Int, to bytes: inout [UInt8]
+    ) -> Bool {
         while holder < holders.count {
             writeHead(through: holders[holder].place, to: &bytes)
             while let delivery = holders[holder].consumer.held.first(from: sequence) {
@@ -160,7 +173,13 @@ struct QuorumSnapshotWriter {
             holder += 1
             sequence = 0
         }
-        writeHead(through: head.count, to: &bytes)
+        return true
+    }
+
+    /// Writes the messages that no consumer holds. Returns false if `bytes` reached the size `end` first.
+    private mutating func writeQueuedMessages(
+        of machine: borrowing QuorumMachine, until end: Int, to bytes: inout [UInt8]
+    ) -> Bool {
         let returnedCount = machine.returned.count
         let deadLettersStart = returnedCount + machine.ready.count
         let totalCount = deadLettersStart + machine.deadLetters.count

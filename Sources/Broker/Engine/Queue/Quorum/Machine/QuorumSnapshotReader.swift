@@ -27,6 +27,14 @@ extension QuorumMachine {
         for _ in 0..<(try reader.number(UInt32.self)) { try readOrigin(&reader, isOldFormat: isOldFormat) }
         guard exclusiveCount == 0 || consumerCount == 1 else { throw reader.error("an exclusive consumer not alone") }
         try readRotation(&reader)
+        try readQueuedMessages(&reader, isOldFormat: isOldFormat)
+        guard reader.isAtEnd else { throw reader.error("more bytes than it has parts") }
+    }
+
+    /// Reads the messages that no consumer holds: those that came back, the other ready ones, and the dead letters.
+    private mutating func readQueuedMessages(
+        _ reader: inout QuorumSnapshotReader, isOldFormat: Bool
+    ) throws(QuorumSnapshotError) {
         if !isOldFormat { deadLettersTaken = try reader.number() }
         guard deadLettersTaken < QuorumBatch.numberLimit else { throw reader.error("a dead letter's number") }
         let returnedCount: UInt64 = try reader.number()
@@ -38,7 +46,6 @@ extension QuorumMachine {
         for _ in 0..<readyCount { ready.append(try readReady(&reader)) }
         for _ in 0..<deadCount { try readDeadLetter(&reader) }
         reader.finish(&batches)
-        guard reader.isAtEnd else { throw reader.error("more bytes than it has parts") }
     }
 
     private mutating func readOrigin(
@@ -49,16 +56,7 @@ extension QuorumMachine {
         let next: UInt64 = try reader.number()
         let floor: UInt64 = try reader.number()
         let lastTransaction: UInt64 = try reader.number()
-        var stored: Deque<QuorumOrigin.Stored> = []
-        for _ in 0..<(try reader.number(UInt32.self)) {
-            let number: UInt64 = try reader.number()
-            let rawKind: UInt8 = try reader.number()
-            let kind = QuorumAnswer(rawValue: rawKind)
-            guard kind != nil || rawKind == 0 else { throw reader.error("an unknown answer") }
-            stored.append(
-                QuorumOrigin.Stored(
-                    number: number, kind: kind, value: try reader.number(), second: try reader.number()))
-        }
+        let stored = try readAnswers(&reader)
         let previousNode = origins.last?.node ?? 0
         guard node > previousNode,
             let origin = QuorumOrigin(
@@ -66,6 +64,13 @@ extension QuorumMachine {
                 stored: stored)
         else { throw reader.error("a node out of order, or its answers") }
         origins.append(origin)
+        try readConsumers(of: origin, &reader)
+        if !isOldFormat { try readTransactions(of: origin, &reader) }
+    }
+
+    private mutating func readConsumers(
+        of origin: QuorumOrigin, _ reader: inout QuorumSnapshotReader
+    ) throws(QuorumSnapshotError) {
         for _ in 0..<(try reader.number(UInt32.self)) {
             let consumer = try readConsumer(of: origin.node, origin.incarnation, &reader)
             if let previousConsumer = origin.consumers.last, previousConsumer.id >= consumer.id {
@@ -76,13 +81,34 @@ extension QuorumMachine {
             consumerCount += 1
             if consumer.isExclusive { exclusiveCount += 1 }
         }
-        guard !isOldFormat else { return }
+    }
+
+    /// Reads the pseudo-consumers that hold deliveries for a node's prepared transactions.
+    private mutating func readTransactions(
+        of origin: QuorumOrigin, _ reader: inout QuorumSnapshotReader
+    ) throws(QuorumSnapshotError) {
         for _ in 0..<(try reader.number(UInt32.self)) {
             let incarnation: UInt64 = try reader.number()
             let prepared = try readConsumer(of: origin.node, incarnation, &reader)
             guard prepared.isForGets, incarnation <= origin.incarnation else { throw reader.error("a transaction") }
             origin.prepared.append(prepared)
         }
+    }
+
+    private func readAnswers(
+        _ reader: inout QuorumSnapshotReader
+    ) throws(QuorumSnapshotError) -> Deque<QuorumOrigin.Stored> {
+        var stored: Deque<QuorumOrigin.Stored> = []
+        for _ in 0..<(try reader.number(UInt32.self)) {
+            let number: UInt64 = try reader.number()
+            let rawKind: UInt8 = try reader.number()
+            let kind = QuorumAnswer(rawValue: rawKind)
+            guard kind != nil || rawKind == 0 else { throw reader.error("an unknown answer") }
+            stored.append(
+                QuorumOrigin.Stored(
+                    number: number, kind: kind, value: try reader.number(), second: try reader.number()))
+        }
+        return stored
     }
 
     private mutating func readConsumer(
@@ -102,10 +128,17 @@ extension QuorumMachine {
             priority: priority, isForGets: flags & Flags.forGets != 0)
         consumer.isCancelled = flags & Flags.cancelled != 0
         consumer.nextSequence = nextSequence
+        try readHeldDeliveries(of: consumer, &reader)
+        return consumer
+    }
+
+    private mutating func readHeldDeliveries(
+        of consumer: QuorumConsumer, _ reader: inout QuorumSnapshotReader
+    ) throws(QuorumSnapshotError) {
         var previousSequence: UInt64 = 0
         for _ in 0..<(try reader.number(UInt64.self)) {
             let sequence: UInt64 = try reader.number()
-            guard sequence > previousSequence, sequence < nextSequence else {
+            guard sequence > previousSequence, sequence < consumer.nextSequence else {
                 throw reader.error("a delivery out of order")
             }
             previousSequence = sequence
@@ -115,7 +148,6 @@ extension QuorumMachine {
             unackedCount += 1
             unackedBytes += Int(entry.bodyBytes)
         }
-        return consumer
     }
 
     private mutating func readRotation(_ reader: inout QuorumSnapshotReader) throws(QuorumSnapshotError) {
@@ -126,7 +158,7 @@ extension QuorumMachine {
         }
         for consumer in rotation { consumer.isInRotation = true }
         for origin in origins {
-            // order-free: an array
+            // order-free: `consumers` is an array.
             for consumer in origin.consumers {
                 let belongsInRotation = isActive(consumer) && consumer.hasCredit
                 guard consumer.isInRotation == belongsInRotation else {

@@ -137,15 +137,7 @@ extension QuorumMachine {
                     continue
                 }
             }
-            batches.retain(slot)
-            ready.append(
-                QuorumEntry(
-                    batch: slot, offset: UInt32(truncatingIfNeeded: item.offset),
-                    byteCount: UInt32(truncatingIfNeeded: item.byteCount), bodyBytes: bodyBytes,
-                    expiry: expiry(lifetime: item.lifetime), flags: item.isPersistent ? QuorumEntry.persistent : 0))
-            readyBytes &+= Int(bodyBytes)
-            messageBytes &+= item.byteCount
-            totals.enqueued &+= 1
+            appendMessage(of: item, bodyBytes: bodyBytes, slot: slot)
             addedCount += 1
         }
         // Earlier versions dropped the oldest messages here, and replaying their logs must still produce the same
@@ -153,6 +145,19 @@ extension QuorumMachine {
         guard limits.rejectsPublishes, dropsOldest(for: command) else { return }
         serve(effects: &effects)
         dropOverLength(atMost: addedCount)
+    }
+
+    /// Puts an item's message at the end of the queue. `slot` is that of the batch that contains it.
+    private mutating func appendMessage(of item: QuorumOutboxItem, bodyBytes: UInt32, slot: UInt32) {
+        batches.retain(slot)
+        ready.append(
+            QuorumEntry(
+                batch: slot, offset: UInt32(truncatingIfNeeded: item.offset),
+                byteCount: UInt32(truncatingIfNeeded: item.byteCount), bodyBytes: bodyBytes,
+                expiry: expiry(lifetime: item.lifetime), flags: item.isPersistent ? QuorumEntry.persistent : 0))
+        readyBytes &+= Int(bodyBytes)
+        messageBytes &+= item.byteCount
+        totals.enqueued &+= 1
     }
 
     private func dropsOldest(for command: QuorumCommand) -> Bool {
