@@ -38,12 +38,17 @@ struct AppliedProposals: Hashable {
         }
         let isStillAwaited = proposal.number >= origins[index].floor
         guard isStillAwaited, !origins[index].numbers.contains(proposal.number) else { return false }
+        record(proposal, at: index)
+        return true
+    }
+
+    /// Adds a proposal's number to its origin, and drops the numbers that the node no longer waits for.
+    private mutating func record(_ proposal: MetadataProposal, at index: Int) {
         origins[index].floor = max(origins[index].floor, min(proposal.floor, proposal.number))
         let floor = origins[index].floor
         origins[index].numbers.removeAll { $0 < floor }
         let insertionIndex = origins[index].numbers.firstIndex { $0 > proposal.number } ?? origins[index].numbers.count
         origins[index].numbers.insert(proposal.number, at: insertionIndex)
-        return true
     }
 
     /// Whether the `nodeStarted` proposal of this incarnation has been applied. Until then, the metadata does not say

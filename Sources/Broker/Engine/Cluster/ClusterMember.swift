@@ -38,7 +38,7 @@ final class ClusterMember {
         hasMajority = configuration.peers.isEmpty
         configuration.recorder?.begin()
         metadata = MetadataGroup(configuration, node: node)
-        for peer in configuration.peers { noteDown(peer) }
+        for peer in configuration.peers { scheduleDownNodeCheck(of: peer) }
     }
 
     /// This node's number and current incarnation, as recorded in the queues that live here.
@@ -100,24 +100,14 @@ final class ClusterMember {
             node.replicas[frame.group]?.replace(
                 MemberID(node: peer, incarnation: loss.member), by: loss.wanted)
         case .quorumCommands:
-            guard let header = QuorumBatchHeader(frame.payload), header.node == peer else { throw .malformed }
-            monitor.heard(from: peer)
-            guard let member = node.quorum.member(QuorumMember.queue(of: frame.group)) else {
-                return replyLeaderUnknown(to: peer, header.incarnation, group: frame.group)
-            }
-            member.receive(Array(frame.payload), from: peer, incarnation: header.incarnation)
+            try receiveQuorumCommands(frame, from: peer)
         case .quorumReply:
             monitor.heard(from: peer)
             guard let queue = node.quorum.queue(QuorumMember.queue(of: frame.group)) else { return }
             let isWellFormed = queue.receive(frame.payload, from: peer)
             guard isWellFormed else { throw .malformed }
         case .quorumResume:
-            guard let resume = QuorumResume(frame.payload), resume.node == peer else { throw .malformed }
-            monitor.heard(from: peer)
-            guard let member = node.quorum.member(QuorumMember.queue(of: frame.group)) else {
-                return replyLeaderUnknown(to: peer, resume.incarnation, group: frame.group)
-            }
-            member.resume(resume)
+            try receiveQuorumResume(frame, from: peer)
         case .proposal:
             guard let proposal = MetadataProposal(frame.payload), proposal.node == peer else { throw .malformed }
             monitor.heard(from: peer)
@@ -135,6 +125,24 @@ final class ClusterMember {
             monitor.heard(from: peer)
             try mirrors.receive(frame, from: peer)
         }
+    }
+
+    private func receiveQuorumResume(_ frame: ClusterFrame, from peer: UInt32) throws(ClusterFrame.Failure) {
+        guard let resume = QuorumResume(frame.payload), resume.node == peer else { throw .malformed }
+        monitor.heard(from: peer)
+        guard let member = node.quorum.member(QuorumMember.queue(of: frame.group)) else {
+            return replyLeaderUnknown(to: peer, resume.incarnation, group: frame.group)
+        }
+        member.resume(resume)
+    }
+
+    private func receiveQuorumCommands(_ frame: ClusterFrame, from peer: UInt32) throws(ClusterFrame.Failure) {
+        guard let header = QuorumBatchHeader(frame.payload), header.node == peer else { throw .malformed }
+        monitor.heard(from: peer)
+        guard let member = node.quorum.member(QuorumMember.queue(of: frame.group)) else {
+            return replyLeaderUnknown(to: peer, header.incarnation, group: frame.group)
+        }
+        member.receive(Array(frame.payload), from: peer, incarnation: header.incarnation)
     }
 
     /// Tells the peer that this node has no member of the quorum queue and knows no leader. The peer then asks another
@@ -166,34 +174,41 @@ final class ClusterMember {
         for event in events {
             switch event {
             case .down(let peer):
-                node.replicas.peerDown(peer)
-                node.quorum.peerDown(peer)
-                node.clientCounts.peerDown(peer)
+                handlePeerDown(peer)
             case .up(let peer, let incarnation):
-                node.replicas.peerUp(peer, incarnation: incarnation)
-                metadata.peerUp(peer)
-                node.quorum.peerUp(peer)
-                node.clientCounts.peerUp()
-                node.rollForward.noteAll()
-                downNodeChecks.removeAll { $0.peer == peer }
-                upHomes.removeAll { $0.node == peer }
-                upHomes.append(QueueHome(node: peer, incarnation: incarnation))
-                // Announce the applied index again, because the peer does not know it.
-                announcedIndex = 0
-                node.report(.node(name: node.nodeName(peer), isUp: true))
-                mirrors.peerUp(peer)
+                handlePeerUp(peer, incarnation: incarnation)
             }
-            guard case .down(let peer) = event else { continue }
-            upHomes.removeAll { $0.node == peer }
-            node.report(.node(name: node.nodeName(peer), isUp: false))
-            noteDown(peer)
-            // Send the peer a heartbeat at once, so that it learns that this node considered it down.
-            monitor.linkOpened(peer, into: &peerOutput)
-            mirrors.peerDown(peer)
-            relays.peerDown(peer)
-            metadata.peerDown(peer)
         }
         if !events.isEmpty { checkMajority() }
+    }
+
+    private func handlePeerUp(_ peer: UInt32, incarnation: UInt64) {
+        node.replicas.peerUp(peer, incarnation: incarnation)
+        metadata.peerUp(peer)
+        node.quorum.peerUp(peer)
+        node.clientCounts.peerUp()
+        node.rollForward.noteAll()
+        downNodeChecks.removeAll { $0.peer == peer }
+        upHomes.removeAll { $0.node == peer }
+        upHomes.append(QueueHome(node: peer, incarnation: incarnation))
+        // Announce the applied index again, because the peer does not know it.
+        announcedIndex = 0
+        node.report(.node(name: node.nodeName(peer), isUp: true))
+        mirrors.peerUp(peer)
+    }
+
+    private func handlePeerDown(_ peer: UInt32) {
+        node.replicas.peerDown(peer)
+        node.quorum.peerDown(peer)
+        node.clientCounts.peerDown(peer)
+        upHomes.removeAll { $0.node == peer }
+        node.report(.node(name: node.nodeName(peer), isUp: false))
+        scheduleDownNodeCheck(of: peer)
+        // Send the peer a heartbeat at once, so that it learns that this node considered it down.
+        monitor.linkOpened(peer, into: &peerOutput)
+        mirrors.peerDown(peer)
+        relays.peerDown(peer)
+        metadata.peerDown(peer)
     }
 
     /// Whether a node is up and receives this node's heartbeats. This node itself always counts as up.
@@ -257,14 +272,18 @@ final class ClusterMember {
         mirrors.advance()
         relays.metadataAdvanced()
         relays.attachConsumers()
+        writeHeartbeats()
+        sendClientCounts(of: node)
+        announceAppliedIndex()
+        for place in links.indices { links[place].flush(configuration.transport) }
+    }
+
+    private func writeHeartbeats() {
         for heartbeat in peerOutput.heartbeats {
             guard let place = links.firstIndex(where: { $0.peer == heartbeat.to }) else { continue }
             links[place].write(heartbeat, upNodes: peersUp)
         }
         peerOutput.removeAll()
-        sendClientCounts(of: node)
-        announceAppliedIndex()
-        for place in links.indices { links[place].flush(configuration.transport) }
     }
 
     /// Announces the metadata index that this node's clients can see. The other nodes do not confirm a change to their
@@ -295,7 +314,7 @@ final class ClusterMember {
 
     // MARK: Nodes that are down
 
-    private func noteDown(_ peer: UInt32) {
+    private func scheduleDownNodeCheck(of peer: UInt32) {
         downNodeChecks.removeAll { $0.peer == peer }
         downNodeChecks.append((peer, node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000))
     }
@@ -308,7 +327,7 @@ final class ClusterMember {
             downNodeChecks[place].at = node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000
             guard isServing, metadata.group.role == .leader else { continue }
             let peer = downNodeChecks[place].peer
-            let isReachableByOthers = upHomes.contains { upNodesByPeer[$0.node]?.contains(peer) == true }
+            let isReachableByOthers = upHomes.contains { upNodesByPeer[$0.node, default: []].contains(peer) }
             guard !isReachableByOthers, let home = node.lastTransientHome(on: peer) else { continue }
             metadata.proposeEnd(of: home)
         }
@@ -328,14 +347,24 @@ final class ClusterMember {
         hasServed = true
         node.report(.serves(true))
         node.restartLifetimes()
-        for (id, messages) in recovered.sorted(by: { $0.key < $1.key }) {
-            let queue = node.queue(id: id)
-            let isHere = queue?.isLocal == true || queue?.mirroring?.isMirror(configuration.node) == true
-            discarded += node.store.restore(messages, to: isHere ? queue : nil).discarded
-        }
-        recovered.removeAll()
+        restoreRecoveredMessages()
         mirrors.caughtUp()
         node.rollForward.noteAll()
         node.store.space.reclaimAfterStart()
+    }
+
+    private func isLedOrMirroredHere(_ queue: Queue) -> Bool {
+        if queue.isLocal { return true }
+        guard let mirroring = queue.mirroring else { return false }
+        return mirroring.isMirror(configuration.node)
+    }
+
+    private func restoreRecoveredMessages() {
+        for (id, messages) in recovered.sorted(by: { $0.key < $1.key }) {
+            let queue = node.queue(id: id)
+            let isHere = if let queue { isLedOrMirroredHere(queue) } else { false }
+            discarded += node.store.restore(messages, to: isHere ? queue : nil).discarded
+        }
+        recovered.removeAll()
     }
 }

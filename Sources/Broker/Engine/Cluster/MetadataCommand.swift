@@ -58,19 +58,24 @@ extension MetadataCommand {
         switch change {
         case .deleteExchange(_, _, let ifUnused): writer.write(ifUnused ? 1 as UInt8 : 0)
         case .declareQueue(_, _, let settings):
-            writer.write(settings.isDurable ? 1 as UInt8 : 0)
-            writer.write(settings.exclusiveOwner == nil ? 0 as UInt8 : 1)
-            if let owner = settings.exclusiveOwner { writer.write(owner.rawValue) }
-            writer.write(settings.home == nil ? 0 as UInt8 : 1)
-            if let home = settings.home {
-                writer.write(home.node)
-                writer.write(home.incarnation)
-            }
-            writer.write(UInt8(clamping: settings.members.count))
-            for member in settings.members { writer.write(member) }
-            QueueHome.encode(settings.mirrors, into: &writer)
+            writeClusterFields(of: settings, into: &writer)
         default: break
         }
+    }
+
+    /// Writes the fields of a queue declaration that a `TopologyRecord` leaves out.
+    private static func writeClusterFields(of settings: QueueDefinition, into writer: inout WireWriter) {
+        writer.write(settings.isDurable ? 1 as UInt8 : 0)
+        writer.write(settings.exclusiveOwner == nil ? 0 as UInt8 : 1)
+        if let owner = settings.exclusiveOwner { writer.write(owner.rawValue) }
+        writer.write(settings.home == nil ? 0 as UInt8 : 1)
+        if let home = settings.home {
+            writer.write(home.node)
+            writer.write(home.incarnation)
+        }
+        writer.write(UInt8(clamping: settings.members.count))
+        for member in settings.members { writer.write(member) }
+        QueueHome.encode(settings.mirrors, into: &writer)
     }
 
     /// Returns the `hasLostData` flag of an encoded `nodeStarted` command, or nil for any other command.
@@ -118,24 +123,31 @@ extension MetadataCommand {
         case .deleteExchange(let host, let name, _):
             change = .deleteExchange(virtualHost: host, name: name, ifUnused: try reader.readUInt8() != 0)
         case .declareQueue(let host, let name, var settings):
-            settings.isDurable = try reader.readUInt8() != 0
-            let hasOwner = try reader.readUInt8() != 0
-            if hasOwner { settings.exclusiveOwner = ConnectionID(try reader.readUInt64()) }
-            let hasHome = try reader.readUInt8() != 0
-            if hasHome {
-                let node = try reader.readUInt32()
-                settings.home = QueueHome(node: node, incarnation: try reader.readUInt64())
-            }
-            for _ in 0..<(try reader.readUInt8()) { settings.members.append(try reader.readUInt32()) }
-            settings.mirrors = try QueueHome.list(from: &reader)
-            // The members must be ascending node numbers without duplicates, and no more than a Raft group allows.
-            guard settings.members.count <= Membership.maxMembers, settings.members.first != 0,
-                zip(settings.members, settings.members.dropFirst()).allSatisfy({ $0 < $1 })
-            else { throw .malformed }
+            try readClusterFields(of: &settings, from: &reader)
             change = .declareQueue(virtualHost: host, name: name, settings: settings)
         default: break
         }
         return (index, change)
+    }
+
+    /// Reads the fields of a queue declaration that a `TopologyRecord` leaves out.
+    private static func readClusterFields(of settings: inout QueueDefinition, from reader: inout WireReader)
+        throws(WireError)
+    {
+        settings.isDurable = try reader.readUInt8() != 0
+        let hasOwner = try reader.readUInt8() != 0
+        if hasOwner { settings.exclusiveOwner = ConnectionID(try reader.readUInt64()) }
+        let hasHome = try reader.readUInt8() != 0
+        if hasHome {
+            let node = try reader.readUInt32()
+            settings.home = QueueHome(node: node, incarnation: try reader.readUInt64())
+        }
+        for _ in 0..<(try reader.readUInt8()) { settings.members.append(try reader.readUInt32()) }
+        settings.mirrors = try QueueHome.list(from: &reader)
+        // The members must be ascending node numbers without duplicates, and no more than a Raft group allows.
+        guard settings.members.count <= Membership.maxMembers, settings.members.first != 0,
+            zip(settings.members, settings.members.dropFirst()).allSatisfy({ $0 < $1 })
+        else { throw .malformed }
     }
 }
 

@@ -40,7 +40,7 @@ extension MetadataGroup {
 
     /// Sends the answers that no longer wait for any node.
     func sendReadyAnswers() {
-        // order-free: whether all have applied it
+        // order-free: the loop only checks whether all nodes have applied the change.
         while let oldestAnswer = pendingAnswers.first, appliedByPeers.values.allSatisfy({ $0 >= oldestAnswer.index }) {
             pendingAnswers.removeFirst()
             node.answer(oldestAnswer.origin, oldestAnswer.answer)
@@ -51,7 +51,8 @@ extension MetadataGroup {
     /// Answers wait for such a node again after it has reported a new index.
     func stopWaiting() {
         guard let oldestAnswer = pendingAnswers.first, oldestAnswer.limit <= node.now.nanoseconds else { return }
-        appliedByPeers = appliedByPeers.filter { $0.value >= oldestAnswer.index }  // order-free: each by itself
+        // order-free: each node is kept or dropped independently.
+        appliedByPeers = appliedByPeers.filter { $0.value >= oldestAnswer.index }
         sendReadyAnswers()
     }
 }

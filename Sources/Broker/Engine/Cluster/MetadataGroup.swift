@@ -98,7 +98,7 @@ final class MetadataGroup: ReplicatedMachine {
         join(StoredState(snapshot: .beginning(.none)), as: member, floor: node.store.journal.segment)
         replica.areOthersLost = areOthersLost
         replica.journalBeginning()
-        sendAgain()
+        resendProposals()
     }
 
     private func restore(_ snapshot: [UInt8]) throws(SnapshotUnreadable) {
@@ -163,13 +163,9 @@ final class MetadataGroup: ReplicatedMachine {
 
     /// Sends the leader all proposals that it has not received yet, and repeats those that are not applied after a
     /// while.
-    private func forward() {
+    private func sendDueProposals() {
         guard !outstanding.isEmpty, let leader = replica.group.leader else { return }
-        // Drop the proposals to delete an unused queue if the queue has been used again or is already gone.
-        outstanding.removeAll { proposal in
-            guard let queueID = proposal.unused else { return false }
-            return node.queue(id: queueID)?.isUnusedTooLong != true
-        }
+        dropObsoleteDeletions()
         let now = node.now.nanoseconds
         let floor = outstanding.first?.number ?? 0
         for place in outstanding.indices {
@@ -184,6 +180,15 @@ final class MetadataGroup: ReplicatedMachine {
             } else {
                 node.cluster?.forward(proposal, to: leader.node)
             }
+        }
+    }
+
+    /// Drops the proposals to delete an unused queue if the queue has been used again or is already gone.
+    private func dropObsoleteDeletions() {
+        outstanding.removeAll { proposal in
+            guard let queueID = proposal.unused else { return false }
+            guard let queue = node.queue(id: queueID) else { return true }
+            return !queue.isUnusedTooLong
         }
     }
 
@@ -251,10 +256,10 @@ final class MetadataGroup: ReplicatedMachine {
     /// Called when a peer can be reached again. If the peer is the leader, all proposals are sent to it again, because
     /// the old link may have lost them.
     func peerUp(_ peer: UInt32) {
-        if replica.group.leader?.node == peer { sendAgain() }
+        if replica.group.leader?.node == peer { resendProposals() }
     }
 
-    private func sendAgain() {
+    private func resendProposals() {
         for place in outstanding.indices { outstanding[place].retryAt = nil }
         replica.wake()
     }
@@ -291,17 +296,24 @@ final class MetadataGroup: ReplicatedMachine {
             let isOwnProposal = proposal.node == configuration.node && proposal.incarnation == configuration.incarnation
             guard isOwnProposal else { return }
             if case .nodeStarted = command, proposal.number == startProposalNumber { node.cluster?.caughtUp() }
-            guard let place = outstanding.firstIndex(where: { $0.number == proposal.number }) else { return }
-            let origin = outstanding.remove(at: place).origin
-            // After a bind, the channel may handle further binds while the answer waits for the other nodes.
-            var bindingChannel: Channel?
-            if case .change(.bind) = command, case .channel(let reference) = origin {
-                bindingChannel = node.channel(reference)
-            }
-            bindingChannel?.bound()
-            tell(origin, answer, onceAppliedTo: entry.index)
-            bindingChannel?.replay()
+            answerOwnProposal(proposal.number, command, with: answer, at: entry.index)
         }
+    }
+
+    /// Removes an applied proposal from `outstanding`, and answers the request that it was made for.
+    private func answerOwnProposal(
+        _ number: UInt64, _ command: MetadataCommand, with answer: NodeAnswer, at index: UInt64
+    ) {
+        guard let place = outstanding.firstIndex(where: { $0.number == number }) else { return }
+        let origin = outstanding.remove(at: place).origin
+        // After a bind, the channel may handle further binds while the answer waits for the other nodes.
+        var bindingChannel: Channel?
+        if case .change(.bind) = command, case .channel(let reference) = origin {
+            bindingChannel = node.channel(reference)
+        }
+        bindingChannel?.bound()
+        tell(origin, answer, onceAppliedTo: index)
+        bindingChannel?.replay()
     }
 
     private func apply(_ command: MetadataCommand, of proposal: MetadataProposal, at index: UInt64) -> NodeAnswer {
@@ -328,7 +340,7 @@ final class MetadataGroup: ReplicatedMachine {
     // MARK: Replication
 
     func prepareFlush() {
-        forward()
+        sendDueProposals()
         if replica.isLeader { replica.promoteLearners() }
     }
 
@@ -336,7 +348,7 @@ final class MetadataGroup: ReplicatedMachine {
         if replica.group.leader == nil { leaderlessSince = node.now.nanoseconds }
         record(replica.group.leader, term: replica.group.term)
         node.cluster?.mirrors.review()
-        sendAgain()
+        resendProposals()
     }
 
     func membershipChanged() { replica.wake() }

@@ -20,6 +20,22 @@ struct MetadataSnapshot {
     func encoded() -> [UInt8] {
         var writer = WireWriter()
         writer.write(index)
+        writeAppliedProposals(to: &writer)
+        writer.write(UInt32(changes.count))
+        for (index, change) in changes {
+            let bytes = MetadataCommand.change(change).encoded(index: index)
+            bytes.withUnsafeBytes { writer.writeLongBytes($0) }
+        }
+        writer.write(UInt32(mirrorings.count))
+        // order-free: `mirrorings` is an array.
+        for (queue, mirroring) in mirrorings {
+            writer.write(queue)
+            mirroring.encode(into: &writer)
+        }
+        return Array(writer.bytes)
+    }
+
+    private func writeAppliedProposals(to writer: inout WireWriter) {
         writer.write(UInt32(applied.origins.count))
         for origin in applied.origins {
             writer.write(origin.node)
@@ -28,18 +44,6 @@ struct MetadataSnapshot {
             writer.write(UInt32(origin.numbers.count))
             for number in origin.numbers { writer.write(number) }
         }
-        writer.write(UInt32(changes.count))
-        for (index, change) in changes {
-            let bytes = MetadataCommand.change(change).encoded(index: index)
-            bytes.withUnsafeBytes { writer.writeLongBytes($0) }
-        }
-        writer.write(UInt32(mirrorings.count))
-        // order-free: an array
-        for (queue, mirroring) in mirrorings {
-            writer.write(queue)
-            mirroring.encode(into: &writer)
-        }
-        return Array(writer.bytes)
     }
 
     init(
@@ -62,16 +66,7 @@ struct MetadataSnapshot {
     private init(_ bytes: UnsafeRawBufferPointer) throws(WireError) {
         var reader = WireReader(bytes)
         index = try reader.readUInt64()
-        var origins: [AppliedProposals.Origin] = []
-        for _ in 0..<(try reader.readUInt32()) {
-            let node = try reader.readUInt32()
-            let incarnation = try reader.readUInt64()
-            var origin = AppliedProposals.Origin(
-                node: node, incarnation: incarnation, floor: try reader.readUInt64(), numbers: [])
-            for _ in 0..<(try reader.readUInt32()) { origin.numbers.append(try reader.readUInt64()) }
-            origins.append(origin)
-        }
-        applied = AppliedProposals(origins)
+        applied = try Self.readAppliedProposals(from: &reader)
         changes = []
         for _ in 0..<(try reader.readUInt32()) {
             let (index, command) = try MetadataCommand.decode(try reader.readLongBytes())
@@ -84,6 +79,44 @@ struct MetadataSnapshot {
         }
         guard reader.remaining == 0 else { throw .malformed }
     }
+
+    private static func readAppliedProposals(from reader: inout WireReader) throws(WireError) -> AppliedProposals {
+        var origins: [AppliedProposals.Origin] = []
+        for _ in 0..<(try reader.readUInt32()) {
+            let node = try reader.readUInt32()
+            let incarnation = try reader.readUInt64()
+            var origin = AppliedProposals.Origin(
+                node: node, incarnation: incarnation, floor: try reader.readUInt64(), numbers: [])
+            for _ in 0..<(try reader.readUInt32()) { origin.numbers.append(try reader.readUInt64()) }
+            origins.append(origin)
+        }
+        return AppliedProposals(origins)
+    }
+}
+
+/// The objects that a snapshot declares, arranged for lookup.
+private struct SnapshotObjects {
+    var hostNames: Set<ExactName> = []
+    var exchangesByHost = NameTable<[Destination: ExchangeDefinition]>()
+    var queueIDs: Set<UInt64> = []
+    var policiesByHost = NameTable<[Policy]>()
+    var bindingsByHost = NameTable<[Destination: Set<Binding>]>()
+
+    init(_ snapshot: MetadataSnapshot) {
+        for (index, change) in snapshot.changes {
+            switch change {
+            case .declareVirtualHost(let name): hostNames.insert(name.exact)
+            case .declareExchange(let host, let name, let settings):
+                exchangesByHost[host, default: [:]][.exchange(name)] = settings
+            case .declareQueue: queueIDs.insert(index)
+            case .bind(let host, let exchange, let binding):
+                bindingsByHost[host, default: [:]][.exchange(exchange), default: []].insert(binding)
+            case .setPolicy(let host, let policy): policiesByHost[host, default: []].append(policy)
+            case .deleteVirtualHost, .deleteExchange, .deleteQueue, .unbind, .clearPolicy: break
+            case .setSetting, .clearSetting, .importing: break
+            }
+        }
+    }
 }
 
 /// Converts the topology to a list of changes, and restores it from such a list.
@@ -93,29 +126,34 @@ extension Node {
         var changes = settingChanges(of: nil)
         if topology.virtualHosts["/"] == nil { changes.append((topology.index, .deleteVirtualHost(name: "/"))) }
         for host in topology.sortedVirtualHosts {
-            changes.append((topology.index, .declareVirtualHost(name: host.name)))
-            changes += settingChanges(of: host)
-            // Set the policies first, so that queues and exchanges have their policy as soon as they are declared.
-            for policy in host.policies.sorted {
-                changes.append((topology.index, .setPolicy(virtualHost: host.name, policy)))
-            }
-            let exchanges = host.sortedExchanges
-            for exchange in exchanges where !exchange.isSystem {
+            changes += changesToRecreate(host)
+        }
+        return changes
+    }
+
+    /// The changes that recreate a vhost with everything in it.
+    private func changesToRecreate(_ host: VirtualHost) -> [IndexedChange] {
+        var changes: [IndexedChange] = []
+        changes.append((topology.index, .declareVirtualHost(name: host.name)))
+        changes += settingChanges(of: host)
+        // Set the policies first, so that queues and exchanges have their policy as soon as they are declared.
+        for policy in host.policies.sorted {
+            changes.append((topology.index, .setPolicy(virtualHost: host.name, policy)))
+        }
+        let exchanges = host.sortedExchanges
+        for exchange in exchanges where !exchange.isSystem {
+            let declaration = TopologyChange.declareExchange(
+                virtualHost: host.name, name: exchange.name, settings: exchange.settings)
+            changes.append((topology.index, declaration))
+        }
+        for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) {
+            changes.append(
+                (queue.id, .declareQueue(virtualHost: host.name, name: queue.name, settings: queue.settings)))
+        }
+        for exchange in exchanges {
+            for binding in exchange.bindings {
                 changes.append(
-                    (
-                        topology.index,
-                        .declareExchange(virtualHost: host.name, name: exchange.name, settings: exchange.settings)
-                    ))
-            }
-            for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) {
-                changes.append(
-                    (queue.id, .declareQueue(virtualHost: host.name, name: queue.name, settings: queue.settings)))
-            }
-            for exchange in exchanges {
-                for binding in exchange.bindings {
-                    changes.append(
-                        (topology.index, .bind(virtualHost: host.name, exchange: exchange.name, binding)))
-                }
+                    (topology.index, .bind(virtualHost: host.name, exchange: exchange.name, binding)))
             }
         }
         return changes
@@ -132,7 +170,7 @@ extension Node {
         // Move to the snapshot's index first, because the mirror sessions that begin below carry the current index. A
         // mirror handles a session only once it has applied that index too.
         topology.move(to: snapshot.index)
-        // order-free: an array
+        // order-free: `mirrorings` is an array.
         for (id, mirroring) in snapshot.mirrorings { queue(id: id)?.mirroringChanged(to: mirroring) }
         topology.invalidateRoutes()
         forgetCascade()
@@ -140,54 +178,49 @@ extension Node {
 
     /// Removes the vhosts, policies, queues, exchanges and bindings that a snapshot does not have.
     private func removeObjects(missingIn snapshot: MetadataSnapshot) {
-        var keptHosts: Set<ExactName> = []
-        var keptExchanges = NameTable<[Destination: ExchangeDefinition]>()
-        var keptQueues: Set<UInt64> = []
-        var keptPolicies = NameTable<[Policy]>()
-        var keptBindings = NameTable<[Destination: Set<Binding>]>()
-        for (index, change) in snapshot.changes {
-            switch change {
-            case .declareVirtualHost(let name): keptHosts.insert(name.exact)
-            case .declareExchange(let host, let name, let settings):
-                keptExchanges[host, default: [:]][.exchange(name)] = settings
-            case .declareQueue: keptQueues.insert(index)
-            case .bind(let host, let exchange, let binding):
-                keptBindings[host, default: [:]][.exchange(exchange), default: []].insert(binding)
-            case .setPolicy(let host, let policy): keptPolicies[host, default: []].append(policy)
-            case .deleteVirtualHost, .deleteExchange, .deleteQueue, .unbind, .clearPolicy: break
-            case .setSetting, .clearSetting, .importing: break
-            }
-        }
+        let kept = SnapshotObjects(snapshot)
         for host in topology.sortedVirtualHosts {
-            guard keptHosts.contains(host.name.exact) else {
+            guard kept.hostNames.contains(host.name.exact) else {
                 _ = apply(.deleteVirtualHost(name: host.name), index: snapshot.index)
                 continue
             }
-            let keptPolicyNames = (keptPolicies[host.name] ?? []).map(\.name.exact)
-            for policy in host.policies.sorted where !keptPolicyNames.contains(policy.name.exact) {
-                _ = apply(.clearPolicy(virtualHost: host.name, name: policy.name), index: snapshot.index)
+            clearPolicies(of: host, missingIn: kept, index: snapshot.index)
+            removeQueues(of: host, missingIn: kept)
+            removeExchangesAndBindings(of: host, missingIn: kept)
+        }
+    }
+
+    private func removeExchangesAndBindings(of host: VirtualHost, missingIn kept: SnapshotObjects) {
+        for exchange in host.sortedExchanges {
+            if !exchange.isSystem, kept.exchangesByHost[host.name]?[.exchange(exchange.name)] != exchange.settings {
+                host.removeExchange(exchange)
+                continue
             }
-            for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) where !keptQueues.contains(queue.id) {
-                host.removeQueue(queue.name)
-                _ = retire(queue)
+            let bindingsToKeep = kept.bindingsByHost[host.name]?[.exchange(exchange.name)] ?? []
+            for binding in exchange.bindings where !bindingsToKeep.contains(binding) {
+                host.unbind(exchange, binding)
             }
-            for exchange in host.sortedExchanges {
-                if !exchange.isSystem, keptExchanges[host.name]?[.exchange(exchange.name)] != exchange.settings {
-                    host.removeExchange(exchange)
-                    continue
-                }
-                let bindingsToKeep = keptBindings[host.name]?[.exchange(exchange.name)] ?? []
-                for binding in exchange.bindings where !bindingsToKeep.contains(binding) {
-                    host.unbind(exchange, binding)
-                }
-            }
+        }
+    }
+
+    private func removeQueues(of host: VirtualHost, missingIn kept: SnapshotObjects) {
+        for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) where !kept.queueIDs.contains(queue.id) {
+            host.removeQueue(queue.name)
+            _ = retire(queue)
+        }
+    }
+
+    private func clearPolicies(of host: VirtualHost, missingIn kept: SnapshotObjects, index: UInt64) {
+        let keptPolicyNames = (kept.policiesByHost[host.name] ?? []).map(\.name.exact)
+        for policy in host.policies.sorted where !keptPolicyNames.contains(policy.name.exact) {
+            _ = apply(.clearPolicy(virtualHost: host.name, name: policy.name), index: index)
         }
     }
 
     /// Forgets which exchanges were deleted with their last binding. Only a single node journals these deletions. In a
     /// cluster, replaying the log repeats them.
     func forgetCascade() {
-        // order-free: each is emptied
+        // order-free: every list is emptied.
         for host in topology.virtualHosts.values where !host.deletedExchanges.isEmpty { host.deletedExchanges = [] }
     }
 }

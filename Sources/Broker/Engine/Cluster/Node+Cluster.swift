@@ -7,7 +7,10 @@ extension Node {
     package var isServing: Bool { cluster?.isServing ?? true }
 
     /// Whether the node is a member of a cluster and cannot reach a majority of the nodes, itself included.
-    package var isInMinority: Bool { cluster.map { !$0.hasMajority } ?? false }
+    package var isInMinority: Bool {
+        guard let cluster else { return false }
+        return !cluster.hasMajority
+    }
 
     /// Handles the bytes of one `ClusterTransport.send` of another node. Call `tick` afterwards.
     package func receive(fromPeer peer: UInt32, bytes: UnsafeRawBufferPointer, now: Instant) {

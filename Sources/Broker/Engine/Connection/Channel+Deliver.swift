@@ -15,6 +15,11 @@ struct BodyCursor {
 
 /// Sends messages to the client with `basic.deliver`, `basic.get-ok` and `basic.return`.
 extension Channel {
+    /// The bytes of a frame around its payload: type 1, channel 2, size 4 and frame end 1.
+    private static var framingBytes: Int { 8 }
+    /// The fixed-size fields of `basic.deliver`: method id 4, delivery tag 8 and redelivered flag 1.
+    private static var deliverFixedBytes: Int { 13 }
+
     /// Delivers a message that was just taken from the consumer's queue.
     @inline(__always)
     func deliver(_ entry: QueueEntry, from queue: Queue, to consumer: Consumer) {
@@ -25,14 +30,14 @@ extension Channel {
         let shape = MessageRecord.shape(of: bytes)
 
         // Reserve buffer space once for the method frame, the header frame and, if the body fits into one frame, the
-        // body frame. Each frame has 8 bytes of framing.
+        // body frame.
         let tagBytes = consumer.encodedTag.count
         let keyBytes = MessageRecord.visibleKeyBytes(of: bytes, shape)
-        // The method id takes 4 bytes. The delivery tag and the redelivered flag take 9.
-        let methodBytes = tagBytes &+ keyBytes &+ (4 + 9)
-        let isOneFrame = shape.bodyBytes <= Int(connection.frameMax) - 8 && !shape.isChunked
-        let bodyFrameBytes = isOneFrame && shape.bodyBytes > 0 ? shape.bodyBytes &+ 8 : 0
-        var frames = connection.outbound.append(size: methodBytes &+ shape.headerBytes &+ bodyFrameBytes &+ (8 + 8))
+        let methodBytes = tagBytes &+ keyBytes &+ Self.deliverFixedBytes
+        let isOneFrame = shape.bodyBytes <= Int(connection.frameMax) - Self.framingBytes && !shape.isChunked
+        let bodyFrameBytes = isOneFrame && shape.bodyBytes > 0 ? shape.bodyBytes &+ Self.framingBytes : 0
+        let methodAndHeaderBytes = methodBytes &+ shape.headerBytes &+ 2 * Self.framingBytes
+        var frames = connection.outbound.append(size: methodAndHeaderBytes &+ bodyFrameBytes)
         beginFrame(&frames, .method, methodBytes)
         frames.write(BasicDeliver.id.rawValue, .big)
         // The base address is not nil, because an encoded tag contains at least its length byte.
@@ -54,7 +59,7 @@ extension Channel {
         // Sending the body ends the channel if reading it from the disk fails.
         guard phase == .open else { return queue.requeue(entry) }
         node.noteDirty(connection)
-        delivered(entry, from: queue, to: consumer, isAutomaticAck: consumer.isAutomaticAck, in: node)
+        recordDelivery(entry, from: queue, to: consumer, isAutomaticAck: consumer.isAutomaticAck, in: node)
     }
 
     /// Delivers a message that came from a node which is now down. It is sent even if the outbound buffer is full,
@@ -74,7 +79,7 @@ extension Channel {
     /// Records a delivery. With automatic acknowledgement it is settled at once. Otherwise it is held until the client
     /// settles it.
     @inline(__always)
-    private func delivered(
+    private func recordDelivery(
         _ entry: QueueEntry, from queue: Queue, to consumer: Consumer?, isAutomaticAck: Bool, in node: Node
     ) {
         if node.topology.isTracing { node.firehose.delivered(entry, from: queue, on: self) }
@@ -91,6 +96,20 @@ extension Channel {
             node.acknowledge(entry, of: queue)
             return
         }
+        countUnacked(entry, from: queue, to: consumer, in: node)
+        node.noteDelivered(entry, of: queue)
+        var heldEntry = node.store.entryToHold(entry)
+        heldEntry.flags |= queue.termFlag
+        unacked.append(
+            UnackedDelivery(
+                tag: lastDeliveryTag, entry: heldEntry, queue: Unmanaged.passUnretained(queue),
+                consumer: consumer.map { Unmanaged.passUnretained($0) },
+                deliveredAt: UInt32(truncatingIfNeeded: node.now.nanoseconds / 1_000_000_000)))
+    }
+
+    /// Adds an unacknowledged delivery to the counts of its queue, its consumer and this channel.
+    @inline(__always)
+    private func countUnacked(_ entry: QueueEntry, from queue: Queue, to consumer: Consumer?, in node: Node) {
         if !entry.isRelayed {
             queue.unackedCount &+= 1
             queue.unackedBytes &+= Int(entry.bodyBytes)
@@ -105,14 +124,6 @@ extension Channel {
             // A relayed delivery counts against the channel-wide prefetch on the queue's home node, not here.
             if entry.relay == nil { channelUnacked &+= 1 }
         }
-        node.noteDelivered(entry, of: queue)
-        var heldEntry = node.store.entryToHold(entry)
-        heldEntry.flags |= queue.termFlag
-        unacked.append(
-            UnackedDelivery(
-                tag: lastDeliveryTag, entry: heldEntry, queue: Unmanaged.passUnretained(queue),
-                consumer: consumer.map { Unmanaged.passUnretained($0) },
-                deliveredAt: UInt32(truncatingIfNeeded: node.now.nanoseconds / 1_000_000_000)))
     }
 
     /// Answers `basic.get` with a message.
@@ -130,6 +141,13 @@ extension Channel {
             writer.write(UInt32(clamping: queue.readyCount))
         }
         sendContent(entry.record, bytes, shape)
+        countGet(from: queue, noAck: noAck)
+        // The queue may have been deleted while a long body delayed the answer.
+        if queue.isDeleted, !noAck { node.topology.keepUntilSettled(queue) }
+        recordDelivery(entry, from: queue, to: nil, isAutomaticAck: noAck, in: node)
+    }
+
+    private func countGet(from queue: Queue, noAck: Bool) {
         if noAck {
             queue.counters.getNoAck &+= 1
             node.statistics.messages.getNoAck &+= 1
@@ -139,9 +157,6 @@ extension Channel {
             node.statistics.messages.get &+= 1
             counters.get &+= 1
         }
-        // The queue may have been deleted while a long body delayed the answer.
-        if queue.isDeleted, !noAck { node.topology.keepUntilSettled(queue) }
-        delivered(entry, from: queue, to: nil, isAutomaticAck: noAck, in: node)
     }
 
     /// Returns an unroutable mandatory message to its publisher (AMQP 0-9-1 §1.8.3.8; 312 NO_ROUTE).
@@ -190,22 +205,13 @@ extension Channel {
     func continueBody() -> Bool {
         guard var progress = sending else { return true }
         let bytes = UnsafeRawPointer(node.store.memory.bytes(of: progress.record))
-        // Each frame has 8 bytes of framing.
-        let maxPayloadBytes = Int(connection.frameMax) - 8
+        let maxPayloadBytes = Int(connection.frameMax) - Self.framingBytes
         while progress.sent < progress.shape.bodyBytes, connection.hasRoom {
             var count = min(maxPayloadBytes, progress.shape.bodyBytes - progress.sent)
             let source: UnsafeRawPointer
             if progress.shape.isChunked {
                 let offset = progress.sent % Limits.chunkBytes
-                let index = progress.sent / Limits.chunkBytes
-                // If memory is short, free the previous chunk now that it has been sent.
-                if offset == 0, index > 0, node.store.isEvicting {
-                    node.store.bodies.evictChunk(index - 1, of: progress.record, progress.shape)
-                }
-                guard !progress.isFetching,
-                    let chunk = node.store.bodies.chunkMemory(
-                        index, of: progress.record, progress.shape, ready: { [self] _ in chunkWasRead() })
-                else {
+                guard let chunk = currentChunk(of: progress) else {
                     progress.isFetching = true
                     break
                 }
@@ -229,5 +235,18 @@ extension Channel {
             sending = progress
         }
         return isDone
+    }
+
+    /// The chunk that holds the next bytes to send, or nil while it is being read from the disk.
+    private func currentChunk(of progress: BodyCursor) -> RecordPosition? {
+        let offset = progress.sent % Limits.chunkBytes
+        let index = progress.sent / Limits.chunkBytes
+        // If memory is short, free the previous chunk now that it has been sent.
+        if offset == 0, index > 0, node.store.isEvicting {
+            node.store.bodies.evictChunk(index - 1, of: progress.record, progress.shape)
+        }
+        guard !progress.isFetching else { return nil }
+        return node.store.bodies.chunkMemory(
+            index, of: progress.record, progress.shape, ready: { [self] _ in chunkWasRead() })
     }
 }

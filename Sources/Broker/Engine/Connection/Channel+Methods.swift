@@ -64,18 +64,11 @@ extension Channel {
         case .queueDeclare(let declare):
             try receive(declare)
         case .exchangeBind(let bind):
-            try checkNotDefault(bind.source)
-            try checkNotDefault(bind.destination)
-            let binding = Binding(
-                destination: .exchange(bind.destination), routingKey: Array(bind.routingKey.utf8),
-                arguments: bind.arguments)
+            let binding = try exchangeBinding(from: bind.source, to: bind.destination, bind.routingKey, bind.arguments)
             ask(.bind(exchange: bind.source, binding), for: method, noWait: bind.noWait)
         case .exchangeUnbind(let unbind):
-            try checkNotDefault(unbind.source)
-            try checkNotDefault(unbind.destination)
-            let binding = Binding(
-                destination: .exchange(unbind.destination), routingKey: Array(unbind.routingKey.utf8),
-                arguments: unbind.arguments)
+            let binding = try exchangeBinding(
+                from: unbind.source, to: unbind.destination, unbind.routingKey, unbind.arguments)
             ask(.unbind(exchange: unbind.source, binding), for: method, noWait: unbind.noWait)
         case .queueBind(let bind):
             try checkNotDefault(bind.exchange)
@@ -111,23 +104,9 @@ extension Channel {
             guard recover.requeue else { throw .notImplemented("requeue=false") }
             settleAll(upTo: lastDeliveryTag, .requeue, recovering: .silent)
         case .confirmSelect(let select):
-            guard transaction == nil else {
-                throw ProtocolException(.preconditionFailed, "cannot switch from tx to confirm mode")
-            }
-            isConfirming = true
-            if !select.noWait { connection.send(ConfirmSelectOK(), on: number) }
+            try receive(select)
         case .txSelect:
-            guard !isConfirming else {
-                throw ProtocolException(.preconditionFailed, "cannot switch from confirm to tx mode")
-            }
-            if transaction == nil {
-                transaction = Transaction()
-                // The channel's counterparts on other nodes must commit too, because `tx.commit-ok` waits for them.
-                for relay in connection.sortedRelays where relay.known(reference) != nil {
-                    _ = relay.channel(for: self)
-                }
-            }
-            connection.send(TxSelectOK(), on: number)
+            try selectTransactionMode()
         case .txCommit:
             try endTransaction(isCommit: true)
         case .txRollback:
@@ -135,6 +114,39 @@ extension Channel {
         default:
             throw ProtocolException(.commandInvalid, "unexpected method \(method.id.name) on a channel")
         }
+    }
+
+    /// The binding for `exchange.bind` or `exchange.unbind`. Throws if either end is the default exchange.
+    private func exchangeBinding(
+        from source: String, to destination: String, _ routingKey: String, _ arguments: FieldTable
+    ) throws(ProtocolException) -> Binding {
+        try checkNotDefault(source)
+        try checkNotDefault(destination)
+        return Binding(
+            destination: .exchange(destination), routingKey: Array(routingKey.utf8),
+            arguments: arguments)
+    }
+
+    private func receive(_ select: ConfirmSelect) throws(ProtocolException) {
+        guard transaction == nil else {
+            throw ProtocolException(.preconditionFailed, "cannot switch from tx to confirm mode")
+        }
+        isConfirming = true
+        if !select.noWait { connection.send(ConfirmSelectOK(), on: number) }
+    }
+
+    private func selectTransactionMode() throws(ProtocolException) {
+        guard !isConfirming else {
+            throw ProtocolException(.preconditionFailed, "cannot switch from confirm to tx mode")
+        }
+        if transaction == nil {
+            transaction = Transaction()
+            // The channel's counterparts on other nodes must commit too, because `tx.commit-ok` waits for them.
+            for relay in connection.sortedRelays where relay.known(reference) != nil {
+                _ = relay.channel(for: self)
+            }
+        }
+        connection.send(TxSelectOK(), on: number)
     }
 
     private func receive(_ declare: ExchangeDeclare) throws(ProtocolException) {
@@ -182,14 +194,7 @@ extension Channel {
     }
 
     private func receive(_ consume: BasicConsume) throws(ProtocolException) {
-        if !consume.consumerTag.isEmpty, let oldConsumer = consumer(consume.consumerTag) {
-            guard oldConsumer.queue.isDeleted else {
-                throw ProtocolException(.notAllowed, "attempt to reuse consumer tag '\(consume.consumerTag)'")
-            }
-            // The tag may be reused, because the old consumer's queue is deleted. The client learned of the deletion
-            // before this channel cancelled that consumer, so cancel it now.
-            queueDeleted(under: oldConsumer)
-        }
+        try freeConsumerTag(of: consume)
         let queue = try resolveQueueName(consume.queue)
         var consume = consume
         if consume.consumerTag.isEmpty { consume.consumerTag = node.uniqueName(prefix: "amq.ctag-") }
@@ -199,9 +204,21 @@ extension Channel {
             noWait: consume.noWait)
     }
 
+    /// Throws if another consumer has the requested tag, unless that consumer's queue has been deleted.
+    private func freeConsumerTag(of consume: BasicConsume) throws(ProtocolException) {
+        if !consume.consumerTag.isEmpty, let oldConsumer = consumer(consume.consumerTag) {
+            guard oldConsumer.queue.isDeleted else {
+                throw ProtocolException(.notAllowed, "attempt to reuse consumer tag '\(consume.consumerTag)'")
+            }
+            // The tag may be reused, because the old consumer's queue is deleted. The client learned of the deletion
+            // before this channel cancelled that consumer, so cancel it now.
+            queueDeleted(under: oldConsumer)
+        }
+    }
+
     private func receive(_ cancel: BasicCancel, isAfterPublish: Bool) {
         if let consumer = consumer(cancel.consumerTag) {
-            if consumer.queue.relayed?.cancel(consumer) == true {
+            if let relayed = consumer.queue.relayed, relayed.cancel(consumer) {
                 // The queue is on another node. Wait, because deliveries in flight must reach the client before
                 // `basic.cancel-ok`.
                 waiting = .request(.basicCancel(cancel), noWait: cancel.noWait)
@@ -254,18 +271,8 @@ extension Channel {
                         consumerCount: UInt32(clamping: consumers)),
                     on: number)
             }
-        case (.basicConsume, .consuming(_, let queue)) where queue.isDeleted:
-            // The queue was deleted while a long body delayed the answer.
-            fail(.noQueue(queue.name, queue.virtualHost.name))
-        case (.basicConsume, .consuming(let consumer, _)) where consumer.isCancelled:
-            // The consumer ended while a long body delayed the answer.
-            if !noWait { connection.send(BasicConsumeOK(consumerTag: consumer.tag), on: number) }
-            notifyCancellation(of: consumer)
-        case (.basicConsume, .consuming(let consumer, _)):
-            add(consumer)
-            if !noWait { connection.send(BasicConsumeOK(consumerTag: consumer.tag), on: number) }
-            consumer.queue.add(consumer)
-            consumer.queue.accepted(consumer)
+        case (.basicConsume, .consuming(let consumer, let queue)):
+            start(consumer, of: queue, noWait: noWait)
         case (.basicGet(let get), .got(let entry, let queue)):
             sendGetOK(entry, from: queue, noAck: get.noAck)
         case (.basicGet, .empty):
@@ -294,6 +301,20 @@ extension Channel {
         default:
             assertionFailure("no reply for \(method.id.name)")
         }
+    }
+
+    /// Answers `basic.consume` and starts the consumer, unless it or its queue ended while a long body delayed the
+    /// answer.
+    private func start(_ consumer: Consumer, of queue: Queue, noWait: Bool) {
+        guard !queue.isDeleted else { return fail(.noQueue(queue.name, queue.virtualHost.name)) }
+        guard !consumer.isCancelled else {
+            if !noWait { connection.send(BasicConsumeOK(consumerTag: consumer.tag), on: number) }
+            return notifyCancellation(of: consumer)
+        }
+        add(consumer)
+        if !noWait { connection.send(BasicConsumeOK(consumerTag: consumer.tag), on: number) }
+        consumer.queue.add(consumer)
+        consumer.queue.accepted(consumer)
     }
 
     // MARK: Names

@@ -65,13 +65,13 @@ extension Channel {
     /// Notes that a settlement had no effect because the queue's leader was lost or has changed. The message is then
     /// back in the queue, or gone. This only matters to a commit in progress, which must report it unless the message
     /// was to be requeued anyway.
-    private func noteLost(_ settlement: Settlement) {
+    private func noteLostSettlement(_ settlement: Settlement) {
         if settlement != .requeue, case .ending(let end)? = waiting { end.noteIncomplete() }
     }
 
     func apply(_ settlement: Settlement, to delivery: UnackedDelivery) {
         let tookEffect = delivery.queue.takeUnretainedValue().forward(settlement, of: delivery, on: self)
-        if !tookEffect { noteLost(settlement) }
+        if !tookEffect { noteLostSettlement(settlement) }
         conclude(settlement, of: delivery)
     }
 
@@ -79,21 +79,7 @@ extension Channel {
     func conclude(_ settlement: Settlement, of delivery: UnackedDelivery) {
         let queue = delivery.queue.takeUnretainedValue()
         if let consumer = delivery.consumer?.takeUnretainedValue() {
-            let hadCredit = consumer.hasCredit(on: self)
-            consumer.unacked -= 1
-            if delivery.entry.relay == nil {
-                channelUnacked -= 1
-                let wasAtChannelLimit = channelPrefetch > 0 && channelUnacked == channelPrefetch - 1
-                if wasAtChannelLimit { resumeConsumers() }
-            }
-            if consumer.isCancelled {
-                if consumer.unacked == 0 {
-                    cancelledConsumers.remove(consumer)
-                    queue.quorum?.end(consumer.subscription)
-                }
-            } else if !hadCredit {
-                queue.resume(consumer)
-            }
+            returnCredit(for: delivery, to: consumer, of: queue)
         }
         if settlement == .ack {
             queue.counters.ack &+= 1
@@ -101,6 +87,26 @@ extension Channel {
             counters.ack &+= 1
         }
         node.settle(delivery.entry, of: queue, settlement)
+    }
+
+    /// Gives back the prefetch credit of a settled delivery, and resumes the consumers that were waiting for it.
+    @inline(__always)
+    private func returnCredit(for delivery: UnackedDelivery, to consumer: Consumer, of queue: Queue) {
+        let hadCredit = consumer.hasCredit(on: self)
+        consumer.unacked -= 1
+        if delivery.entry.relay == nil {
+            channelUnacked -= 1
+            let wasAtChannelLimit = channelPrefetch > 0 && channelUnacked == channelPrefetch - 1
+            if wasAtChannelLimit { resumeConsumers() }
+        }
+        if consumer.isCancelled {
+            if consumer.unacked == 0 {
+                cancelledConsumers.remove(consumer)
+                queue.quorum?.end(consumer.subscription)
+            }
+        } else if !hadCredit {
+            queue.resume(consumer)
+        }
     }
 
     /// Closes the channel if its oldest delivery has waited too long (RabbitMQ, "Consumers": delivery acknowledgement

@@ -26,9 +26,11 @@ final class Channel {
     private var heldAnswers = Deque<NodeAnswer>()
     /// Incoming frames that are held back while the channel is suspended. The first `handledBytes` bytes have been
     /// handled.
-    @exclusivity(unchecked) private var heldFrames = WireWriter(capacity: 64)
+    @exclusivity(unchecked) private var heldFrames = WireWriter(capacity: Channel.idleHeldFrameBytes)
     @exclusivity(unchecked) private var handledBytes = 0
     private var isReplaying = false
+    /// The capacity that `heldFrames` keeps while it is empty.
+    private static let idleHeldFrameBytes = 64
 
     /// Prefetch limit of each consumer started from now on; 0 means no limit.
     var prefetch = 0
@@ -158,7 +160,7 @@ final class Channel {
     /// when the frame must be offered again later.
     /// - Throws: An exception that closes the connection. One that only closes the channel is handled here.
     func receive(_ frame: ParsedFrame, rest: UnsafeRawBufferPointer) throws(ProtocolException) -> Int? {
-        if !mayHandle(frame) || handledBytes < heldFrames.count { return hold(frame, rest) }
+        if !mayHandle(frame) || handledBytes < heldFrames.count { return holdBack(frame, rest) }
         return try handle(frame, rest)
     }
 
@@ -200,7 +202,7 @@ final class Channel {
         return frame.byteCount
     }
 
-    private func hold(_ frame: ParsedFrame, _ rest: UnsafeRawBufferPointer) -> Int? {
+    private func holdBack(_ frame: ParsedFrame, _ rest: UnsafeRawBufferPointer) -> Int? {
         guard connection.heldBackBytes < Limits.heldBackBytes else {
             connection.pauseReading()
             return nil
@@ -225,14 +227,21 @@ final class Channel {
                 handledBytes += usedBytes
                 connection.heldBackBytes -= usedBytes
             } catch {
-                dropHeld()
+                dropHeldFrames()
                 connection.fail(error)
             }
         }
-        if phase == .ended { dropHeld() }
+        if phase == .ended { dropHeldFrames() }
+        freeHandledFrames()
+        if connection.heldBackBytes < Limits.heldBackResumeBytes { connection.resumeReading() }
+        connection.checkQuiet()
+    }
+
+    /// Frees the held-back frames that have been handled, if they are all of them or take a lot of memory.
+    private func freeHandledFrames() {
         if handledBytes == heldFrames.count {
             heldFrames.reset()
-            heldFrames.shrink(to: 64)
+            heldFrames.shrink(to: Self.idleHeldFrameBytes)
             handledBytes = 0
         }
         if handledBytes > Limits.heldBackCompactionBytes {
@@ -242,11 +251,9 @@ final class Channel {
             rest.withUnsafeBytes { heldFrames.write($0) }
             handledBytes = 0
         }
-        if connection.heldBackBytes < Limits.heldBackResumeBytes { connection.resumeReading() }
-        connection.checkQuiet()
     }
 
-    private func dropHeld() {
+    private func dropHeldFrames() {
         connection.heldBackBytes -= heldFrames.count - handledBytes
         handledBytes = heldFrames.count
     }
@@ -305,16 +312,7 @@ final class Channel {
             if case .got(_, let queue) = answer { queue.pendingGets += 1 }
             return
         }
-        let method: Method
-        var isNoWait = false
-        if let bind = unansweredBinds.popFirst() {
-            method = bind
-        } else {
-            guard case .request(let requestMethod, let noWait)? = waiting else { return }
-            method = requestMethod
-            isNoWait = noWait
-            waiting = nil
-        }
+        guard let (method, isNoWait) = removeOldestRequest() else { return }
         currentMethod = method.id
         if case .failed(let exception) = answer {
             if exception.code.closesConnection {
@@ -326,6 +324,14 @@ final class Channel {
             reply(to: method, answer, noWait: isNoWait)
         }
         replay()
+    }
+
+    /// Removes and returns the oldest request that has not been answered.
+    private func removeOldestRequest() -> (method: Method, isNoWait: Bool)? {
+        if let bind = unansweredBinds.popFirst() { return (bind, false) }
+        guard case .request(let method, let isNoWait)? = waiting else { return nil }
+        waiting = nil
+        return (method, isNoWait)
     }
 
     /// Answers now, or after the long body that is going out: no other frame of the channel may come between those of a
@@ -349,11 +355,7 @@ final class Channel {
             return sendClose(close)
         }
         if !isMuted, !lastDeliveries.isEmpty {
-            let deliveries = lastDeliveries
-            lastDeliveries = []
-            for delivery in deliveries {
-                withExtendedLifetime(delivery.queue) { deliverLast(delivery.entry, to: delivery.consumer) }
-            }
+            sendLastDeliveries()
             // If one of them has a long body too, the rest waits for its end.
             guard sending == nil else { return }
         }
@@ -368,22 +370,38 @@ final class Channel {
         } else if heldAnswers.isEmpty, waiting == nil {
             replay()
         }
+        handleHeldAnswers()
+        for consumer in consumers.all { consumer.queue.resume(consumer) }
+    }
+
+    private func sendLastDeliveries() {
+        let deliveries = lastDeliveries
+        lastDeliveries = []
+        for delivery in deliveries {
+            withExtendedLifetime(delivery.queue) { deliverLast(delivery.entry, to: delivery.consumer) }
+        }
+    }
+
+    /// Handles the answers that came while a long body was going out, until another long body begins.
+    private func handleHeldAnswers() {
         while sending == nil, let answer = heldAnswers.popFirst() {
             if case .got(let entry, let queue) = answer {
                 queue.pendingGets -= 1
-                let hasLeaderMoved = queue.mirroring != nil && !queue.isLocal && !entry.isRelayed
-                if hasLeaderMoved, case .request(.basicGet(let get), _)? = waiting {
-                    // Leadership has moved to another node, which now has the message, so repeat the `basic.get`.
-                    queue.putBack(entry)
-                    node.submit(
-                        .get(queue: queue.name, noAck: get.noAck), from: .channel(reference),
-                        in: connection.virtualHost)
-                    continue
-                }
+                if repeatGetIfLeaderMoved(entry, of: queue) { continue }
             }
             answered(answer)
         }
-        for consumer in consumers.all { consumer.queue.resume(consumer) }
+    }
+
+    /// Repeats a `basic.get` if another node has taken over the queue and now has the message. Returns whether it did.
+    private func repeatGetIfLeaderMoved(_ entry: QueueEntry, of queue: Queue) -> Bool {
+        let hasLeaderMoved = queue.mirroring != nil && !queue.isLocal && !entry.isRelayed
+        guard hasLeaderMoved, case .request(.basicGet(let get), _)? = waiting else { return false }
+        queue.putBack(entry)
+        node.submit(
+            .get(queue: queue.name, noAck: get.noAck), from: .channel(reference),
+            in: connection.virtualHost)
+        return true
     }
 
     // MARK: Consumers
@@ -418,7 +436,7 @@ final class Channel {
                 .channelClosed(user: connection.user, address: connection.address, reason: exception.text))
         }
         let method = currentMethod
-        release()
+        releaseResources()
         phase = .closing
         let close = ChannelClose(
             replyCode: exception.code.rawValue, replyText: exception.text,
@@ -438,42 +456,31 @@ final class Channel {
     /// Ends the channel because the client or the connection has closed it.
     func end() {
         guard phase != .ended else { return }
-        release()
+        releaseResources()
         phase = .ended
         if !connection.isRelay { node.statistics.channelEnded(publishedWithConfirm: confirms.lastPublished) }
         if let sending { node.store.release(sending.record) }
         sending = nil
         connection.sendingBodies.removeAll { $0 === self }
-        if !isReplaying { dropHeld() }
+        if !isReplaying { dropHeldFrames() }
     }
 
     /// Releases the channel's consumers, unacknowledged deliveries and partly received publish. Only a long body that
     /// is being sent remains.
-    private func release() {
+    private func releaseResources() {
         var runningCommit: TransactionEnd?
         if case .ending(let end)? = waiting, end.isCommit { runningCommit = end }
         waiting = nil
-        // A commit that has begun continues without its channel, so that it stays atomic.
-        if let end = heldEnd { node.later(.endTransaction(end)) }
-        heldEnd = nil
-        // Roll back the open transaction, unless it has no publishes to discard.
-        if let transaction, !transaction.publishes.isEmpty {
-            node.later(.endTransaction(TransactionEnd(transaction, isCommit: false, of: reference)))
-        }
-        transaction = nil
+        abandonTransaction()
         unansweredBinds.removeAll()
-        while let answer = heldAnswers.popFirst() {
-            guard case .got(let entry, let queue) = answer else { continue }
-            queue.pendingGets -= 1
-            queue.putBack(entry)
-        }
-        // order-free: an array
-        for delivery in lastDeliveries { node.store.release(delivery.entry.record) }
-        lastDeliveries = []
+        releaseUnsentMessages()
         settleDecidedOnOtherNodes()
         if !connection.relays.isEmpty {
             // A commit keeps the relays that it still needs.
-            for relay in connection.sortedRelays where runningCommit?.keep(relay) != true { relay.end(reference) }
+            for relay in connection.sortedRelays {
+                if let runningCommit, runningCommit.keep(relay) { continue }
+                relay.end(reference)
+            }
         }
         runningCommit?.channelEnds(unacked, in: node)
         giveBack(exceptPending: runningCommit != nil)
@@ -485,6 +492,29 @@ final class Channel {
             node.statistics.exclude(counters)
             counters = MessageCounters()
         }
+    }
+
+    private func abandonTransaction() {
+        // A commit that has begun continues without its channel, so that it stays atomic.
+        if let end = heldEnd { node.later(.endTransaction(end)) }
+        heldEnd = nil
+        // Roll back the open transaction, unless it has no publishes to discard.
+        if let transaction, !transaction.publishes.isEmpty {
+            node.later(.endTransaction(TransactionEnd(transaction, isCommit: false, of: reference)))
+        }
+        transaction = nil
+    }
+
+    /// Requeues or frees the messages that were waiting behind a long body.
+    private func releaseUnsentMessages() {
+        while let answer = heldAnswers.popFirst() {
+            guard case .got(let entry, let queue) = answer else { continue }
+            queue.pendingGets -= 1
+            queue.putBack(entry)
+        }
+        // order-free: `lastDeliveries` is an array.
+        for delivery in lastDeliveries { node.store.release(delivery.entry.record) }
+        lastDeliveries = []
     }
 
     /// Ends the consumers, and gives the unacknowledged deliveries back to their queues.

@@ -43,23 +43,7 @@ extension Connection {
         case (.awaitingTuneOK, .connectionTuneOK(let tuneOK)):
             try tune(tuneOK)
         case (.awaitingOpen, .connectionOpen(let open)):
-            guard let host = node.topology.virtualHosts[open.virtualHost] else {
-                failingMethod = method.id
-                throw ProtocolException(.notAllowed, "vhost \(open.virtualHost) not found")
-            }
-            if let limit = node.configuration.connectionLimit, node.openConnectionCount >= limit {
-                failingMethod = method.id
-                throw ProtocolException(
-                    .notAllowed, "connection refused: node connection limit (\(limit)) is reached")
-            }
-            failingMethod = method.id
-            try checkOpening(host)
-            failingMethod = nil
-            virtualHost = host
-            phase = .open
-            recount()
-            node.watch(self)
-            send(ConnectionOpenOK(), on: 0)
+            try openVirtualHost(open)
         case (_, .connectionClose):
             send(ConnectionCloseOK(), on: 0)
             close()
@@ -67,6 +51,27 @@ extension Connection {
             throw ProtocolException(.commandInvalid, "unexpected method while connecting")
         }
         return frame.byteCount
+    }
+
+    /// Completes the handshake, if the vhost exists and the permissions and limits allow another connection.
+    private func openVirtualHost(_ open: ConnectionOpen) throws(ProtocolException) {
+        guard let host = node.topology.virtualHosts[open.virtualHost] else {
+            failingMethod = ConnectionOpen.id
+            throw ProtocolException(.notAllowed, "vhost \(open.virtualHost) not found")
+        }
+        if let limit = node.configuration.connectionLimit, node.openConnectionCount >= limit {
+            failingMethod = ConnectionOpen.id
+            throw ProtocolException(
+                .notAllowed, "connection refused: node connection limit (\(limit)) is reached")
+        }
+        failingMethod = ConnectionOpen.id
+        try checkOpening(host)
+        failingMethod = nil
+        virtualHost = host
+        phase = .open
+        recount()
+        node.watch(self)
+        send(ConnectionOpenOK(), on: 0)
     }
 
     private func receiveWhileClosing(_ frame: ParsedFrame) -> Int {
@@ -140,6 +145,14 @@ extension Connection {
     /// Applies the client's limits. A client may lower a limit but not raise it, and 0 (no limit) counts as raising it
     /// (RabbitMQ, `rabbit_reader`).
     private func tune(_ tuneOK: ConnectionTuneOK) throws(ProtocolException) {
+        try checkLimits(of: tuneOK)
+        frameMax = tuneOK.frameMax
+        channelMax = tuneOK.channelMax
+        heartbeatSeconds = tuneOK.heartbeat
+        phase = .awaitingOpen
+    }
+
+    private func checkLimits(of tuneOK: ConnectionTuneOK) throws(ProtocolException) {
         if tuneOK.frameMax != 0, tuneOK.frameMax < Limits.frameMin {
             throw ProtocolException(
                 .notAllowed,
@@ -158,10 +171,6 @@ extension Connection {
                 "negotiated channel_max = \(tuneOK.channelMax) is higher than the maximum allowed value "
                     + "(\(Limits.channelMax))")
         }
-        frameMax = tuneOK.frameMax
-        channelMax = tuneOK.channelMax
-        heartbeatSeconds = tuneOK.heartbeat
-        phase = .awaitingOpen
     }
 
     // MARK: Failing
@@ -198,6 +207,7 @@ extension Connection {
     func frameException(_ error: FrameError, _ bytes: UnsafeRawBufferPointer) -> ProtocolException {
         switch error {
         case .tooLarge(let size):
+            // Each frame has a 7-byte header and a 1-byte end marker around its payload.
             return ProtocolException(
                 .frameError,
                 "type \(bytes[0]), all octets = <<>>: {frame_too_large,\(size),\(max(Int(frameMax) - 8, 0))}")
@@ -230,20 +240,31 @@ extension Connection {
             return nil
         }
         if phase != .open {
-            let waitingSince = phase == .closing ? max(connectedAt, lastReceived) : connectedAt
-            let deadline = waitingSince.advanced(milliseconds: Limits.handshakeSeconds * 1000)
-            if now >= deadline {
-                reportClose("it has not logged in within \(Limits.handshakeSeconds) s")
-                close()
-                return nil
-            }
-            return deadline
+            return checkHandshakeTimeout(at: now)
         }
         // If the client has asked to close and `closeDeadline` has passed, complete the close now.
         checkQuiet()
         guard phase == .open else { return nil }
         let pendingCloseDeadline = closeDeadline.flatMap { $0 > now ? $0 : nil }
         guard heartbeatSeconds > 0 else { return pendingCloseDeadline }
+        guard let nextHeartbeatCheck = checkHeartbeats(at: now) else { return nil }
+        return min(nextHeartbeatCheck, pendingCloseDeadline ?? nextHeartbeatCheck)
+    }
+
+    /// Closes a connection that takes too long to open or to close. Returns when to check again; nil if closed.
+    private func checkHandshakeTimeout(at now: Instant) -> Instant? {
+        let waitingSince = phase == .closing ? max(connectedAt, lastReceived) : connectedAt
+        let deadline = waitingSince.advanced(milliseconds: Limits.handshakeSeconds * 1000)
+        if now >= deadline {
+            reportClose("it has not logged in within \(Limits.handshakeSeconds) s")
+            close()
+            return nil
+        }
+        return deadline
+    }
+
+    /// Closes a silent connection, or sends a heartbeat if one is due. Returns when to check again; nil if closed.
+    private func checkHeartbeats(at now: Instant) -> Instant? {
         let intervalMilliseconds = UInt64(heartbeatSeconds) * 1000
         // While reading is paused the client does not count as silent.
         if isReadingPaused { lastReceived = now }
@@ -257,10 +278,9 @@ extension Connection {
             lastSent = now
             node.noteDirty(self)
         }
-        let nextHeartbeatCheck = min(
+        return min(
             lastSent.advanced(milliseconds: max(intervalMilliseconds / 2, 1)),
             lastReceived.advanced(milliseconds: intervalMilliseconds * 2))
-        return min(nextHeartbeatCheck, pendingCloseDeadline ?? nextHeartbeatCheck)
     }
 }
 

@@ -171,6 +171,19 @@ package final class Connection {
     }
 
     private func openChannel(_ frame: ParsedFrame) throws(ProtocolException) -> Int {
+        try checkChannelOpen(frame)
+        openings += 1
+        if !isRelay { node.statistics.channelOpened() }
+        let channel = Channel(number: frame.channel, opening: openings, connection: self)
+        channels[frame.channel] = channel
+        recount()
+        cachedChannel = channel
+        send(ChannelOpenOK(), on: frame.channel)
+        return frame.byteCount
+    }
+
+    /// Throws unless the frame is a `channel.open` and the limits allow another channel.
+    private func checkChannelOpen(_ frame: ParsedFrame) throws(ProtocolException) {
         guard frame.type == .method else {
             throw ProtocolException(
                 .channelError, "expected 'channel.open'")
@@ -186,14 +199,6 @@ package final class Connection {
         }
         try checkChannelLimit()
         failingMethod = nil
-        openings += 1
-        if !isRelay { node.statistics.channelOpened() }
-        let channel = Channel(number: frame.channel, opening: openings, connection: self)
-        channels[frame.channel] = channel
-        recount()
-        cachedChannel = channel
-        send(ChannelOpenOK(), on: frame.channel)
-        return frame.byteCount
     }
 
     func decode(_ payload: UnsafeRawBufferPointer) throws(ProtocolException) -> Method {
@@ -274,12 +279,19 @@ package final class Connection {
 
     /// Lets consumers that waited for room take their turns again.
     func resumeStalled() {
-        if !stalledRelays.isEmpty, hasRoom {
-            let waitingRelays = stalledRelays
-            stalledRelays.removeAll()
-            // The first relay filled the buffer last time, so now it goes last.
-            for relay in waitingRelays.dropFirst() + waitingRelays.prefix(1) where !relay.isOver { relay.resume() }
-        }
+        resumeStalledRelays()
+        resumeStalledConsumers()
+    }
+
+    private func resumeStalledRelays() {
+        guard !stalledRelays.isEmpty, hasRoom else { return }
+        let waitingRelays = stalledRelays
+        stalledRelays.removeAll()
+        // The first relay filled the buffer last time, so now it goes last.
+        for relay in waitingRelays.dropFirst() + waitingRelays.prefix(1) where !relay.isOver { relay.resume() }
+    }
+
+    private func resumeStalledConsumers() {
         guard !stalledConsumers.isEmpty, hasRoom else { return }
         // Consumers that got no delivery last time go first. Otherwise the same consumers would fill the buffer every
         // time.
@@ -309,8 +321,8 @@ package final class Connection {
     /// only wait for answers no longer delay it.
     func checkQuiet() {
         guard isCloseAsked, phase == .open else { return }
-        let isPastDeadline = closeDeadline.map { $0 <= node.now } ?? false
-        // order-free: whether there is any
+        let isPastDeadline = if let closeDeadline { closeDeadline <= node.now } else { false }
+        // order-free: this only checks whether any channel has work left.
         let hasWorkLeft = channels.values.contains { isPastDeadline ? $0.holdsFrames : $0.isBusy }
         guard !hasWorkLeft else { return }
         closeChannels()
@@ -366,7 +378,8 @@ package final class Connection {
     /// The sum of `Channel.unfinished` over all channels, and the largest message among them.
     var unfinished: (bytes: Int, largestMessage: Int) {
         var total = (bytes: 0, largestMessage: 0)
-        for channel in channels.values {  // order-free: a sum and a maximum
+        // order-free: a sum and a maximum are the same in any order.
+        for channel in channels.values {
             let unfinished = channel.unfinished
             total.bytes += unfinished.bytes
             total.largestMessage = max(total.largestMessage, unfinished.largestMessage)
@@ -379,9 +392,12 @@ package final class Connection {
 
     /// The bytes that the connection's buffers, channels and relays use. They count towards the node's memory limit.
     var residentBytes: Int {
-        outbound.count + (transport?.unsentBytes ?? 0) + stalledConsumers.reduce(0) { $0 + $1.waitingBytes }
-            + channels.values.reduce(0) { $0 + $1.residentBytes }  // order-free: a sum
-            + relays.values.reduce(0) { $0 + $1.residentBytes }  // order-free: a sum
+        let waitingBytes = stalledConsumers.reduce(0) { $0 + $1.waitingBytes }
+        // order-free: a sum is the same in any order.
+        let channelBytes = channels.values.reduce(0) { $0 + $1.residentBytes }
+        // order-free: a sum is the same in any order.
+        let relayBytes = relays.values.reduce(0) { $0 + $1.residentBytes }
+        return outbound.count + (transport?.unsentBytes ?? 0) + waitingBytes + channelBytes + relayBytes
     }
 }
 

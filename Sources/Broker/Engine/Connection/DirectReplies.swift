@@ -5,7 +5,9 @@ internal import WarrenJournal
 struct ReplyAddress: Equatable {
     /// The high bits that mark the id of a reply queue. Declared queues and the queues of `RollForward` never have
     /// them.
-    static let idBits: UInt64 = 0b111 << 59
+    static let idBits: UInt64 = 0b111 << randomBitCount
+    /// How many of an id's low bits are random.
+    private static var randomBitCount: Int { 59 }
     private static let prefix = DirectReplyTo.name + "."
 
     let node: UInt32
@@ -14,12 +16,12 @@ struct ReplyAddress: Equatable {
     /// A new address on this node.
     init(on node: Node) {
         self.node = node.number
-        id = Self.idBits | UInt64(node.randomNumber(below: 1 << 59))
+        id = Self.idBits | UInt64(node.randomNumber(below: 1 << Self.randomBitCount))
     }
 
     /// Nil if the id is not that of a reply queue.
     init?(node: UInt32, id: UInt64) {
-        guard id >> 59 == Self.idBits >> 59 else { return nil }
+        guard id >> Self.randomBitCount == Self.idBits >> Self.randomBitCount else { return nil }
         self.node = node
         self.id = id
     }
@@ -103,7 +105,7 @@ extension Node {
         guard address.node != number else {
             return queue(id: address.id).flatMap { $0.virtualHost === host ? $0 : nil }
         }
-        guard cluster?.peersUp.contains(address.node) == true else { return nil }
+        guard let cluster, cluster.peersUp.contains(address.node) else { return nil }
         return Queue(at: address, in: host, node: self)
     }
 }

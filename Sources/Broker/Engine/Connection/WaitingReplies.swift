@@ -20,7 +20,7 @@ final class WaitingReplies {
 
     /// The non-empty reply queues, starting with the queue whose client has been behind the longest.
     var queues: [Queue] {
-        // order-free: sorted below
+        // order-free: the result is sorted below.
         let backlogs = behindSince.filter { node.queue(id: $0.key)?.readyCount ?? 0 > 0 }
         return backlogs.sorted { ($0.value, $0.key) < ($1.value, $1.key) }.compactMap { node.queue(id: $0.key) }
     }
@@ -37,14 +37,14 @@ final class WaitingReplies {
         bytesAtMost += bytes
         guard bytesAtMost > maxBytes, !isDropping else { return }
         isDropping = true
-        node.later(.control { [self] _ in dropSome() })
+        node.later(.control { [self] _ in dropExcessReplies() })
     }
 
     func forget(_ queue: Queue) { behindSince[queue.id] = nil }
 
     /// Drops a slice of replies, and returns whether the rest fit. It frees an extra eighth of the limit, so that
     /// recounts stay rare.
-    private func dropSome() -> Bool {
+    private func dropExcessReplies() -> Bool {
         let replyQueues = queues.compactMap(\.classic)
         var budget = Limits.sliceEntries
         // Deliver before dropping, so that a client that is reading gets its reply, however large it is.

@@ -119,18 +119,22 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
                 return true
             }
             if received.isEmpty { break }
-            received.withUnsafeBytes { bytes in
-                var rest = bytes
-                // Parse errors can be ignored, because the node writes only complete and valid frames.
-                while let frame = try? FrameParser.next(rest, maxFrameSize: 0) {
-                    receive(frame)
-                    rest = UnsafeRawBufferPointer(rebasing: rest[frame.byteCount...])
-                }
-            }
+            receiveFrames(received)
         }
         if connection.isFinished { failAll(.stopped) }
         // Offer the node the bytes that it did not take earlier.
         if connection.wantsReading, !pendingBytes.isEmpty { write { _ in } }
+    }
+
+    private func receiveFrames(_ received: [UInt8]) {
+        received.withUnsafeBytes { bytes in
+            var rest = bytes
+            // Parse errors can be ignored, because the node writes only complete and valid frames.
+            while let frame = try? FrameParser.next(rest, maxFrameSize: 0) {
+                receive(frame)
+                rest = UnsafeRawBufferPointer(rebasing: rest[frame.byteCount...])
+            }
+        }
     }
 
     private func receive(_ frame: ParsedFrame) {
@@ -156,14 +160,7 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
     private func receive(_ method: Method) {
         switch method {
         case .connectionStart:
-            let response = [0] + Array(credentials.user.utf8) + [0] + Array(credentials.password.utf8)
-            let capabilities: FieldTable = [
-                "authentication_failure_close": .boolean(true), "consumer_cancel_notify": .boolean(true),
-            ]
-            sendOnChannelZero(
-                ConnectionStartOK(
-                    clientProperties: ["product": .string("embedded"), "capabilities": .table(capabilities)],
-                    mechanism: "PLAIN", response: response, locale: "en_US"))
+            sendCredentials()
         case .connectionTune(let tune):
             sendOnChannelZero(ConnectionTuneOK(channelMax: tune.channelMax, frameMax: tune.frameMax, heartbeat: 0))
             sendOnChannelZero(ConnectionOpen(virtualHost: "/"))
@@ -182,9 +179,9 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
         case .basicReturn:
             content = PartialContent(deliver: nil)
         case .basicAck(let ack):
-            settle(ack.deliveryTag, multiple: ack.multiple, .success(()))
+            completePublishes(ack.deliveryTag, multiple: ack.multiple, .success(()))
         case .basicNack(let nack):
-            settle(nack.deliveryTag, multiple: nack.multiple, .failure(.notConfirmed))
+            completePublishes(nack.deliveryTag, multiple: nack.multiple, .failure(.notConfirmed))
         case .basicConsumeOK(let consumeOK):
             if !startingConsumers.isEmpty { consumers[consumeOK.consumerTag] = startingConsumers.removeFirst() }
             completeCall()
@@ -197,6 +194,18 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
         }
     }
 
+    /// Answers `connection.start` with a PLAIN login, in which a zero byte precedes the user and the password.
+    private func sendCredentials() {
+        let response = [0] + Array(credentials.user.utf8) + [0] + Array(credentials.password.utf8)
+        let capabilities: FieldTable = [
+            "authentication_failure_close": .boolean(true), "consumer_cancel_notify": .boolean(true),
+        ]
+        sendOnChannelZero(
+            ConnectionStartOK(
+                clientProperties: ["product": .string("embedded"), "capabilities": .table(capabilities)],
+                mechanism: "PLAIN", response: response, locale: "en_US"))
+    }
+
     private func sendOnChannelZero(_ method: some MethodPayload) {
         write { $0.writeMethodFrame(method, channel: 0) }
     }
@@ -207,7 +216,7 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
         completed(.success(()))
     }
 
-    private func settle(_ tag: UInt64, multiple: Bool, _ result: Result<Void, BrokerError>) {
+    private func completePublishes(_ tag: UInt64, multiple: Bool, _ result: Result<Void, BrokerError>) {
         let first = multiple ? firstUnconfirmed : tag
         for number in first...max(tag, first) {
             let isReturned = returnedPublishes.remove(number) != nil

@@ -60,13 +60,17 @@ final class ChangeSequence {
             node.wakeUnlessTicking()
         }
         for step in slice {
-            switch step {
-            case .request(let request, let vhost): node.request(request, in: vhost, completed: answered)
-            case .change(let change):
-                node.change(change) { [user] answer in
-                    if case .done = answer, let event = change.event(by: user) { node.report(event) }
-                    answered(answer)
-                }
+            begin(step, in: node, completed: answered)
+        }
+    }
+
+    private func begin(_ step: Step, in node: Node, completed: @escaping (NodeAnswer) -> Void) {
+        switch step {
+        case .request(let request, let vhost): node.request(request, in: vhost, completed: completed)
+        case .change(let change):
+            node.change(change) { [user] answer in
+                if case .done = answer, let event = change.event(by: user) { node.report(event) }
+                completed(answer)
             }
         }
     }

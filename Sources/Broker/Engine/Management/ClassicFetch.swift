@@ -35,17 +35,22 @@ final class ClassicFetch {
             switch answer {
             case .got(let first, let source):
                 source.putBack(first)
-                if fetchSome(in: node) { return completed(.success(messages)) }
-                node.later(
-                    .control { [self] node in
-                        guard fetchSome(in: node) else { return false }
-                        completed(.success(messages))
-                        return true
-                    })
+                fetchAll(in: node, completed)
             case .failed(let exception): completed(.failure(exception))
             default: completed(.success([]))
             }
         }
+    }
+
+    /// Reads the first slice now, and any others in later ticks.
+    private func fetchAll(in node: Node, _ completed: @escaping (Result<[FetchedMessage], ProtocolException>) -> Void) {
+        if fetchSome(in: node) { return completed(.success(messages)) }
+        node.later(
+            .control { [self] node in
+                guard fetchSome(in: node) else { return false }
+                completed(.success(messages))
+                return true
+            })
     }
 
     /// Reads one slice; returns whether all messages have been read and settled.
@@ -69,24 +74,7 @@ final class ClassicFetch {
             let message = node.message(entry, in: queue, truncate: truncate)
             messages.append(message)
             fetchedBytes += message.payload.count
-            if entry.isRedelivered {
-                queue.counters.redeliver &+= 1
-                node.statistics.messages.redeliver &+= 1
-            }
-            switch mode {
-            case .remove, .rejectRemove:
-                queue.counters.getNoAck &+= 1
-                node.statistics.messages.getNoAck &+= 1
-                if mode == .remove { node.drop(entry, of: queue) } else { node.reject(entry, of: queue) }
-            case .requeue, .rejectRequeue:
-                queue.counters.get &+= 1
-                node.statistics.messages.get &+= 1
-                node.noteDelivered(entry, of: queue)
-                entriesToRequeue.append(entry)
-                // Count the message as taken, so that a mirror that joins before it is put back knows that it lacks a
-                // message.
-                queue.pendingGets += 1
-            }
+            countAndSettle(entry, in: node)
             sliceBytesLeft -= message.payload.count + Self.messageOverheadBytes
             if sliceBytesLeft <= 0 { return false }
         }
@@ -94,6 +82,28 @@ final class ClassicFetch {
         for entry in entriesToRequeue { queue.requeue(entry) }
         entriesToRequeue = []
         return true
+    }
+
+    /// Counts a message that has been read. Then removes it, or holds it to be requeued at the end, as `mode` asks.
+    private func countAndSettle(_ entry: QueueEntry, in node: Node) {
+        if entry.isRedelivered {
+            queue.counters.redeliver &+= 1
+            node.statistics.messages.redeliver &+= 1
+        }
+        switch mode {
+        case .remove, .rejectRemove:
+            queue.counters.getNoAck &+= 1
+            node.statistics.messages.getNoAck &+= 1
+            if mode == .remove { node.drop(entry, of: queue) } else { node.reject(entry, of: queue) }
+        case .requeue, .rejectRequeue:
+            queue.counters.get &+= 1
+            node.statistics.messages.get &+= 1
+            node.noteDelivered(entry, of: queue)
+            entriesToRequeue.append(entry)
+            // Count the message as taken, so that a mirror that joins before it is put back knows that it lacks a
+            // message.
+            queue.pendingGets += 1
+        }
     }
 }
 
@@ -115,6 +125,18 @@ extension Node {
         let key = PublishMethod(key: UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: shape.keyBytes))
         let header = UnsafeRawBufferPointer(start: bytes + shape.headerOffset, count: shape.headerBytes)
         let wantedBytes = min(shape.bodyBytes, truncate ?? shape.bodyBytes)
+        let payload = copyBody(of: bytes, shape, count: wantedBytes)
+        // The header was validated when the message was published.
+        let properties = (try? ContentHeader(decoding: header))?.properties
+        return FetchedMessage(
+            exchange: key.map { String(decoding: $0.exchange, as: UTF8.self) } ?? "",
+            routingKey: key.map { String(decoding: $0.routingKey, as: UTF8.self) } ?? "",
+            redelivered: entry.isRedelivered, payload: payload, payloadBytes: shape.bodyBytes,
+            properties: properties?.json ?? [:], messagesLeft: queue.readyCount)
+    }
+
+    /// The first `wantedBytes` bytes of a message's body.
+    private func copyBody(of bytes: UnsafeRawPointer, _ shape: MessageRecord.Shape, count wantedBytes: Int) -> [UInt8] {
         var payload: [UInt8] = []
         payload.reserveCapacity(wantedBytes)
         if shape.isChunked {
@@ -129,12 +151,6 @@ extension Node {
         } else {
             payload += UnsafeRawBufferPointer(start: bytes + shape.bodyOffset, count: wantedBytes)
         }
-        // The header was validated when the message was published.
-        let properties = (try? ContentHeader(decoding: header))?.properties
-        return FetchedMessage(
-            exchange: key.map { String(decoding: $0.exchange, as: UTF8.self) } ?? "",
-            routingKey: key.map { String(decoding: $0.routingKey, as: UTF8.self) } ?? "",
-            redelivered: entry.isRedelivered, payload: payload, payloadBytes: shape.bodyBytes,
-            properties: properties?.json ?? [:], messagesLeft: queue.readyCount)
+        return payload
     }
 }

@@ -51,7 +51,24 @@ struct DefinitionsImport {
         exchanges: [ExchangeInfo]
     ) throws(EndpointError) {
         self.target = target
-        // order-free: an array
+        recordExistingObjects(settings: settings, queues: queues, exchanges: exchanges)
+        do throws(EndpointError) {
+            try addSettings(of: definitions, to: settings)
+            for policy in definitions.policies ?? [] { try add(policy) }
+            for exchange in definitions.exchanges ?? [] { try add(exchange: exchange) }
+            for queue in definitions.queues ?? [] { try add(queue: queue) }
+            for binding in definitions.bindings ?? [] { try add(binding) }
+        } catch .refused(let item, let reason) {
+            throw .refused("the definitions", reason: "\(item): \(reason)")
+        } catch .notFound(let item) {
+            throw .refused("the definitions", reason: "\(item) is neither in the definitions nor in the broker")
+        }
+    }
+
+    /// Fills `vhosts` with what the broker has before the import.
+    private mutating func recordExistingObjects(settings: SettingsCopy, queues: [QueueInfo], exchanges: [ExchangeInfo])
+    {
+        // order-free: `exchanges` is an array.
         for exchange in exchanges {
             vhosts[exchange.vhost, default: Contents()].exchanges[exchange.name] =
                 exchange.type.flatMap(ExchangeKind.init)
@@ -66,17 +83,6 @@ struct DefinitionsImport {
         }
         for limit in currentSettings.vhostLimits where limit.name == LimitInfo.queues && limit.value >= 0 {
             vhosts[limit.owner]?.queueLimit = limit.value
-        }
-        do throws(EndpointError) {
-            try addSettings(of: definitions, to: settings)
-            for policy in definitions.policies ?? [] { try add(policy) }
-            for exchange in definitions.exchanges ?? [] { try add(exchange: exchange) }
-            for queue in definitions.queues ?? [] { try add(queue: queue) }
-            for binding in definitions.bindings ?? [] { try add(binding) }
-        } catch .refused(let item, let reason) {
-            throw .refused("the definitions", reason: "\(item): \(reason)")
-        } catch .notFound(let item) {
-            throw .refused("the definitions", reason: "\(item) is neither in the definitions nor in the broker")
         }
     }
 
@@ -114,27 +120,36 @@ struct DefinitionsImport {
         // Skip the users that the broker was started with, because they are never stored. A stored copy would be hidden
         // from all lists, yet would remain an administrator.
         settings.removeAll { copy.isOfConfiguredUser($0.id) }
+        recordBuiltInExchanges(ofNewVhostsIn: settings)
+        for parameter in definitions.parameters ?? [] {
+            settings += try parameter.settings(in: try vhost(parameter.vhost, of: "parameter '\(parameter.name)'"))
+        }
+        for setting in try EmbeddedEndpoint.checked(settings, copy) {
+            try add(checked: setting, to: copy)
+        }
+    }
+
+    /// Adds the change for a valid setting to the stage in which it must be applied.
+    private mutating func add(checked setting: Setting, to copy: SettingsCopy) throws(EndpointError) {
+        switch setting {
+        case .vhost(let vhost):
+            if !copy.has(vhost: vhost.name) {
+                firstChanges.append(.setSetting(.vhost(VhostMetadata(name: vhost.name))))
+            }
+            // RabbitMQ 3.10 writes only the names of vhosts, and importing those must not remove a description.
+            if !vhost.isPlain { lastChanges.append(.setSetting(setting)) }
+        case .vhostLimit: lastChanges.append(.setSetting(setting))
+        case .operatorPolicy(let info): add(.setSetting(setting), of: try Policy(info), in: info.vhost)
+        default: firstChanges.append(.setSetting(setting))
+        }
+    }
+
+    private mutating func recordBuiltInExchanges(ofNewVhostsIn settings: [Setting]) {
         // A vhost that the import creates starts with the built-in exchanges.
         let builtInExchanges = VirtualHost(name: "").sortedExchanges
         for vhost in settings.vhosts where vhosts[vhost.name] == nil {
             for exchange in builtInExchanges {
                 vhosts[vhost.name, default: Contents()].exchanges[exchange.name] = exchange.settings.kind
-            }
-        }
-        for parameter in definitions.parameters ?? [] {
-            settings += try parameter.settings(in: try vhost(parameter.vhost, of: "parameter '\(parameter.name)'"))
-        }
-        for setting in try EmbeddedEndpoint.checked(settings, copy) {
-            switch setting {
-            case .vhost(let vhost):
-                if !copy.has(vhost: vhost.name) {
-                    firstChanges.append(.setSetting(.vhost(VhostMetadata(name: vhost.name))))
-                }
-                // RabbitMQ 3.10 writes only the names of vhosts, and importing those must not remove a description.
-                if !vhost.isPlain { lastChanges.append(.setSetting(setting)) }
-            case .vhostLimit: lastChanges.append(.setSetting(setting))
-            case .operatorPolicy(let info): add(.setSetting(setting), of: try Policy(info), in: info.vhost)
-            default: firstChanges.append(.setSetting(setting))
             }
         }
     }
@@ -176,11 +191,16 @@ struct DefinitionsImport {
         add(.setPolicy(virtualHost: info.vhost, checkedPolicy), of: checkedPolicy, in: info.vhost)
     }
 
-    /// Adds the change that sets a policy, and chooses its `Phase` by how the policy affects the existing queues.
+    /// Adds the change that sets a policy.
     private mutating func add(_ change: TopologyChange, of policy: Policy, in vhost: String) {
+        let phase = phase(of: policy, in: vhost)
+        policies.append((change, policy, phase))
+    }
+
+    /// Chooses when to set a policy, by how it affects the existing queues.
+    private func phase(of policy: Policy, in vhost: String) -> Phase {
         let existingQueues = vhosts[vhost]?.present ?? []
         var budget = Pattern.Budget()
-        var phase = Phase.early
         let pattern = try? Pattern(policy.pattern)
         // If the matching limit is reached, assume that the pattern matches.
         let matchesExistingQueue = existingQueues.contains {
@@ -193,13 +213,11 @@ struct DefinitionsImport {
             let onlyAffectsPlacement = policy.definition.pairs.allSatisfy {
                 $0.name.hasPrefix("ha-") || $0.name.hasSuffix("-locator")
             }
-            if !onlyAffectsPlacement { phase = .late }
-        } else if existingQueues.contains(where: hasPolicyOfSameName) {
-            phase = .last
-        } else if policy.definition[ExchangeArguments.alternate] != nil {
-            phase = .late
+            return onlyAffectsPlacement ? .early : .late
         }
-        policies.append((change, policy, phase))
+        if existingQueues.contains(where: hasPolicyOfSameName) { return .last }
+        if policy.definition[ExchangeArguments.alternate] != nil { return .late }
+        return .early
     }
 
     private mutating func add(exchange: BrokerDefinitions.Declaration) throws(EndpointError) {
@@ -257,23 +275,31 @@ struct DefinitionsImport {
         guard let kind = vhosts[vhost]?.exchanges[info.source] else {
             throw .notFound(EmbeddedEndpoint.title(exchange: info.source, vhost))
         }
-        switch newBinding.destination {
-        case .exchange(let name):
-            if vhosts[vhost]?.exchanges[name] == nil { throw .notFound(EmbeddedEndpoint.title(exchange: name, vhost)) }
-        case .queue(let name):
-            guard let isExclusive = vhosts[vhost]?.queues[name] else {
-                // Skip the binding of a skipped server-named queue. RabbitMQ fails here instead, and so cannot import
-                // its own export (findings/definitions-bind-skipped-queue.sh).
-                if Self.isServerNamed(name) { return }
-                throw .notFound(EmbeddedEndpoint.title(queue: name, vhost))
-            }
-            if isExclusive { throw .refused(item, reason: ProtocolException.locked(name, vhost).explanation) }
-        }
+        guard try checkDestination(of: newBinding, in: vhost, about: item) else { return }
         do throws(ProtocolException) {
             if kind == .headers { try HeadersMatch.check(newBinding.arguments) }
         } catch {
             throw .refused(item, reason: error.explanation)
         }
         bindings.append(.request(.bind(exchange: info.source, newBinding), vhost: vhost))
+    }
+
+    /// Throws if a binding's destination is missing or exclusive. Returns false if the binding is to be skipped.
+    private func checkDestination(of binding: Binding, in vhost: String, about item: String) throws(EndpointError)
+        -> Bool
+    {
+        switch binding.destination {
+        case .exchange(let name):
+            if vhosts[vhost]?.exchanges[name] == nil { throw .notFound(EmbeddedEndpoint.title(exchange: name, vhost)) }
+        case .queue(let name):
+            guard let isExclusive = vhosts[vhost]?.queues[name] else {
+                // Skip the binding of a skipped server-named queue. RabbitMQ fails here instead, and so cannot import
+                // its own export (findings/definitions-bind-skipped-queue.sh).
+                if Self.isServerNamed(name) { return false }
+                throw .notFound(EmbeddedEndpoint.title(queue: name, vhost))
+            }
+            if isExclusive { throw .refused(item, reason: ProtocolException.locked(name, vhost).explanation) }
+        }
+        return true
     }
 }

@@ -114,19 +114,28 @@ extension EmbeddedEndpoint {
             guard sourceQueue.settings.exclusiveOwner == nil else {
                 return reply(.failure(.refused(resource, reason: ProtocolException.locked(queue, vhost).text)))
             }
-            let count = min(max(1, count), Limits.maxFetched)
-            let completed = { (result: Result<[FetchedMessage], ProtocolException>) in
-                reply(result.mapError { .refused(resource, reason: $0.text) })
-            }
-            switch sourceQueue.contents {
-            case .classic(let classic):
-                ClassicFetch(classic, count: count, mode: mode, truncate: truncate).begin(in: node, completed)
-            case .quorum(let quorum):
-                QuorumFetch(quorum, count: count, mode: mode, truncate: truncate).begin(in: node, completed)
-            case .relayed: reply(.failure(.refused(resource, reason: "its contents are on another node")))
-            }
+            Self.fetch(from: sourceQueue, count: count, mode: mode, truncate: truncate, about: resource, reply)
         }
         return try outcome.get()
+    }
+
+    /// Starts to read messages in the way that suits the queue's type. Runs on the loop of the queue's node.
+    private static func fetch(
+        from queue: Queue, count: Int, mode: AckMode, truncate: Int?, about resource: String,
+        _ reply: @escaping @Sendable (Result<[FetchedMessage], EndpointError>?) -> Void
+    ) {
+        let node: Node = queue.node
+        let count = min(max(1, count), Limits.maxFetched)
+        let completed = { (result: Result<[FetchedMessage], ProtocolException>) in
+            reply(result.mapError { .refused(resource, reason: $0.text) })
+        }
+        switch queue.contents {
+        case .classic(let classic):
+            ClassicFetch(classic, count: count, mode: mode, truncate: truncate).begin(in: node, completed)
+        case .quorum(let quorum):
+            QuorumFetch(quorum, count: count, mode: mode, truncate: truncate).begin(in: node, completed)
+        case .relayed: reply(.failure(.refused(resource, reason: "its contents are on another node")))
+        }
     }
 
     /// Closes a client's connection; the client is told the reason (320 CONNECTION_FORCED).

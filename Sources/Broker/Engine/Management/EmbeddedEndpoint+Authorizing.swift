@@ -91,7 +91,7 @@ extension EmbeddedEndpoint: Authorizing {
 
     /// The overview without the figures that would count other users' vhosts and clients.
     func limited(_ overview: Overview) -> Overview {
-        guard account?.has(.monitoring) == false else { return overview }
+        guard let account, !account.has(.monitoring) else { return overview }
         var overview = overview
         overview.messageStats = MessageStats()
         overview.listeners = []
@@ -107,7 +107,7 @@ extension Node {
         guard let user = user(named: name) else { return nil }
         // An administrator sees every vhost anyway.
         if user.tags.contains(EndpointUser.Tag.administrator.rawValue) { return Account(user, vhosts: []) }
-        // order-free: for a set
+        // order-free: the names go into a set.
         let permittedHosts = topology.virtualHosts.values.filter { permission(of: name, in: $0) != nil }
         return Account(user, vhosts: Set(permittedHosts.map(\.name.exact)))
     }

@@ -18,7 +18,17 @@ extension EmbeddedEndpoint {
         {
             throw ownMember.isReachable ? starting : stopped
         }
-        let answers = await withTaskGroup(of: (Int, Value?).self) { group in
+        let answers = await Self.askInParallel(askedMembers, work)
+        guard answers.isEmpty else { return answers }
+        throw cluster.members.contains(where: \.isReachable) ? starting : .unreachable(address, reason: "no node runs")
+    }
+
+    /// The answers of the members, in the members' order. A member that does not answer is left out.
+    private static func askInParallel<Value: Sendable>(
+        _ askedMembers: [ClusterMemberAccess],
+        _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
+    ) async -> [Value] {
+        await withTaskGroup(of: (Int, Value?).self) { group in
             for (place, member) in askedMembers.enumerated() {
                 group.addTask { (place, await member.loop.ask(work)) }
             }
@@ -26,8 +36,6 @@ extension EmbeddedEndpoint {
             for await (place, answer) in group { answers[place] = answer }
             return answers.compactMap { $0 }
         }
-        guard answers.isEmpty else { return answers }
-        throw cluster.members.contains(where: \.isReachable) ? starting : .unreachable(address, reason: "no node runs")
     }
 
     /// Asks all nodes about objects. `known` is the answer that decides which objects exist. It comes from the

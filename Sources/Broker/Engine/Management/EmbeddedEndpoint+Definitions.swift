@@ -8,6 +8,36 @@ extension EmbeddedEndpoint {
     /// left out, because they are set by the broker's options.
     /// - Throws: `notFound` if there is no such vhost; `unreachable` if the node has stopped.
     package func definitions(vhost: String?) async throws(EndpointError) -> BrokerDefinitions {
+        var definitions = try await settingsAndPolicies(vhost: vhost)
+        let declared = try await declared(vhost: vhost)
+        // The export of a single vhost leaves out the vhost's name.
+        func exportedVhost(_ name: String) -> String? { vhost == nil ? name : nil }
+        // Exclusive queues and their bindings are not exported.
+        let exclusiveQueues = Set(declared.queues.filter { $0.exclusive == true }.map(\.id))
+        definitions.queues = declared.queues.filter { $0.exclusive != true }.map { queue in
+            BrokerDefinitions.Declaration(
+                vhost: exportedVhost(queue.vhost), name: queue.name, durable: queue.durable == true,
+                autoDelete: queue.autoDelete == true, arguments: queue.arguments)
+        }
+        // order-free: `exchanges` is an array.
+        definitions.exchanges = declared.exchanges.filter { !DefinitionsImport.isReserved($0.name) }.map { exchange in
+            BrokerDefinitions.Declaration(
+                vhost: exportedVhost(exchange.vhost), name: exchange.name, type: exchange.type,
+                durable: exchange.durable == true, autoDelete: exchange.autoDelete == true, internal: exchange.internal,
+                arguments: exchange.arguments)
+        }
+        let bindings = try await allBindings(from: declared.exchanges)
+        definitions.bindings =
+            bindings.filter {
+                $0.destinationType == .exchange
+                    || !exclusiveQueues.contains(QueueID(vhost: $0.vhost, name: $0.destination))
+            }
+            .map { BrokerDefinitions.Binding($0, vhost: exportedVhost($0.vhost)) }
+        return definitions
+    }
+
+    /// The definitions without queues, exchanges and bindings.
+    private func settingsAndPolicies(vhost: String?) async throws(EndpointError) -> BrokerDefinitions {
         let copy = try await settingsCopy()
         let policies = try await policies(vhost: vhost)
         let settings = copy.list(Setting.Kind.allCases, vhost: vhost).filter { !copy.isOfConfiguredUser($0.id) }
@@ -21,43 +51,21 @@ extension EmbeddedEndpoint {
         }
         definitions.parameters = settings.parameters
         definitions.policies = policies.map(BrokerDefinitions.Policy.init)
-        let declared = try await declared(vhost: vhost)
-        // The export of a single vhost leaves out the vhost's name.
-        func exportedVhost(_ name: String) -> String? { vhost == nil ? name : nil }
-        // Exclusive queues and their bindings are not exported.
-        var exclusiveQueues: Set<QueueID> = []
-        definitions.queues = declared.queues.compactMap { queue in
-            guard queue.exclusive != true else {
-                exclusiveQueues.insert(queue.id)
-                return nil
-            }
-            return BrokerDefinitions.Declaration(
-                vhost: exportedVhost(queue.vhost), name: queue.name, durable: queue.durable == true,
-                autoDelete: queue.autoDelete == true, arguments: queue.arguments)
-        }
-        // order-free: an array
-        definitions.exchanges = declared.exchanges.filter { !DefinitionsImport.isReserved($0.name) }.map { exchange in
-            BrokerDefinitions.Declaration(
-                vhost: exportedVhost(exchange.vhost), name: exchange.name, type: exchange.type,
-                durable: exchange.durable == true, autoDelete: exchange.autoDelete == true, internal: exchange.internal,
-                arguments: exchange.arguments)
-        }
+        return definitions
+    }
+
+    /// The bindings of these exchanges, except those of the default exchange.
+    private func allBindings(from exchanges: [ExchangeInfo]) async throws(EndpointError) -> [BindingInfo] {
         var bindings: [BindingInfo] = []
-        // order-free: an array
-        for exchange in declared.exchanges where !exchange.name.isEmpty {
+        // order-free: `exchanges` is an array.
+        for exchange in exchanges where !exchange.name.isEmpty {
             do throws(EndpointError) {
                 bindings += try await self.bindings(.fromExchange(exchange.id))
             } catch .notFound {
                 // Deleted since it was listed.
             }
         }
-        definitions.bindings =
-            bindings.filter {
-                $0.destinationType == .exchange
-                    || !exclusiveQueues.contains(QueueID(vhost: $0.vhost, name: $0.destination))
-            }
-            .map { BrokerDefinitions.Binding($0, vhost: exportedVhost($0.vhost)) }
-        return definitions
+        return bindings
     }
 
     /// Adds definitions; see `Configuring`. The user's permissions are not checked for the imported objects.

@@ -115,21 +115,24 @@ extension EmbeddedEndpoint {
                 finished: {
                     reply(
                         node.topology.sortedVirtualHosts.map { host in
-                            var info = VhostInfo(name: host.name)
-                            let metadata = host.metadata
-                            info.description = metadata.description
-                            info.tags = metadata.tags
-                            info.defaultQueueType = metadata.defaultQueueType
-                            info.tracing = host.isTracing
-                            let sum = sums[host.name] ?? QueueSums()
-                            info.messagesReady = sum.ready
-                            info.messagesUnacknowledged = sum.unacked
-                            info.messages = sum.ready + sum.unacked
-                            return info
+                            Self.info(of: host, sums[host.name] ?? QueueSums())
                         })
                 })
         }
         return Self.combined(baseList, lists).filter { account?.sees(vhost: $0.name) ?? true }
+    }
+
+    private static func info(of host: VirtualHost, _ sum: QueueSums) -> VhostInfo {
+        var info = VhostInfo(name: host.name)
+        let metadata = host.metadata
+        info.description = metadata.description
+        info.tags = metadata.tags
+        info.defaultQueueType = metadata.defaultQueueType
+        info.tracing = host.isTracing
+        info.messagesReady = sum.ready
+        info.messagesUnacknowledged = sum.unacked
+        info.messages = sum.ready + sum.unacked
+        return info
     }
 }
 

@@ -5,16 +5,16 @@ extension EmbeddedEndpoint: MirrorSynchronising {
     /// Begins to copy the queue's messages to the mirrors that lack them.
     /// - Throws: `notFound` if there is no such queue; `unreachable` if the node has stopped.
     package func synchroniseMirrors(vhost: String, queue: String) async throws(EndpointError) {
-        try await tellLeader(of: queue, vhost) { $0.askForSync() }
+        try await runOnLeader(of: queue, vhost) { $0.askForSync() }
     }
 
     /// Stops copying the queue's messages to its unsynchronised mirrors.
     /// - Throws: `notFound` if there is no such queue; `unreachable` if the node has stopped.
     package func cancelSynchronisation(vhost: String, queue: String) async throws(EndpointError) {
-        try await tellLeader(of: queue, vhost) { $0.cancelSync() }
+        try await runOnLeader(of: queue, vhost) { $0.cancelSync() }
     }
 
-    private func tellLeader(
+    private func runOnLeader(
         of name: String, _ vhost: String, _ work: @escaping @Sendable (MirrorLeader) -> Void
     ) async throws(EndpointError) {
         let isFound: Bool = try await ask(try await home(of: name, vhost)) { node, reply in

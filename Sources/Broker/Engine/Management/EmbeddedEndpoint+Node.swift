@@ -6,7 +6,8 @@ extension EmbeddedEndpoint: NodeInspecting {
     /// - Throws: `unreachable` if the node has stopped.
     package func condition() async throws(EndpointError) -> NodeCondition {
         try await ask(evenStarting: true) { node, reply in
-            let isAtLimit = node.configuration.connectionLimit.map { node.openConnectionCount >= $0 } ?? false
+            var isAtLimit = false
+            if let limit = node.configuration.connectionLimit { isAtLimit = node.openConnectionCount >= limit }
             let isServing = node.isServing && node.storageFailure == nil
             reply(NodeCondition(name: node.configuration.name, isServing: isServing, isAtConnectionLimit: isAtLimit))
         }
@@ -29,6 +30,11 @@ extension EmbeddedEndpoint: NodeInspecting {
         // With no other nodes to add, `combined` only fills in the listeners.
         figures.overview = combined(figures.overview, [])
         guard ofClients else { return figures }
+        try await addClients(to: &figures)
+        return figures
+    }
+
+    private func addClients(to figures: inout NodeFigures) async throws(EndpointError) {
         figures.connections = try await ask(evenStarting: true) { node, reply in
             var infos: [ConnectionInfo] = []
             node.visitConnections({ infos.append(node.info(of: $0)) }, finished: { reply(infos) })
@@ -37,7 +43,6 @@ extension EmbeddedEndpoint: NodeInspecting {
             var infos: [ChannelInfo] = []
             node.visitChannels({ infos.append(node.info(of: $0, withConsumers: false)) }, finished: { reply(infos) })
         }
-        return figures
     }
 }
 

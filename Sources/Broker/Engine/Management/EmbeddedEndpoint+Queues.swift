@@ -15,7 +15,7 @@ extension EmbeddedEndpoint {
         let pageRows = try await rows(
             perSlice: Limits.listedPerSlice, of: { ids.lazy.map($0.queue(id:)) },
             describe: { node, queue, upNodes in
-                node.listed(node.info(of: queue, maxConsumers: Limits.consumersListed), queue, upNodes)
+                node.adaptedForList(node.info(of: queue, maxConsumers: Limits.consumersListed), queue, upNodes)
             })
         let infos = pageRows.map(\.value)
         guard let sortField = request.sort else { return page.replacingItems(by: infos) }
@@ -54,6 +54,13 @@ extension EmbeddedEndpoint {
             // A node has stopped meanwhile: its queues must be described as down.
             return try await rows(perSlice: perSlice, up: answeringNodes, of: queues, describe: describe)
         }
+        return Self.bestInformedRows(for: baseRows, among: lists)
+    }
+
+    /// Replaces each of `baseRows` with the row of the node that knows most about that queue.
+    private static func bestInformedRows<Value>(for baseRows: [QueueRow<Value>], among lists: [[QueueRow<Value>]])
+        -> [QueueRow<Value>]
+    {
         guard lists.count > 1 else { return baseRows }
         var bestRows = baseRows
         let positions = Dictionary(zip(bestRows.lazy.map(\.id), bestRows.indices)) { first, _ in first }
@@ -98,14 +105,15 @@ extension Node {
         case (.deliverRate, false): return key(rateOf: \.deliverGet)
         case (.ackRate, false): return key(rateOf: \.ack)
         case (.type, _), (.state, _), (.node, _), (_, true):
-            return QueueSortKey(listed(figures(of: queue), queue, up), by: field)
+            return QueueSortKey(adaptedForList(figures(of: queue), queue, up), by: field)
         }
     }
 
     /// Adapts a queue's description for a list. If this node does not know the queue's contents, the state only shows
     /// whether the node that hosts the queue is down.
-    fileprivate func listed(_ info: QueueInfo, _ queue: Queue, _ up: [String]) -> QueueInfo {
+    fileprivate func adaptedForList(_ info: QueueInfo, _ queue: Queue, _ up: [String]) -> QueueInfo {
         guard knowledge(of: queue) == .nothing else { return info }
-        return EmbeddedEndpoint.placeholder(info, isUp: info.node.map(up.contains) ?? false)
+        let isHostUp = if let host = info.node { up.contains(host) } else { false }
+        return EmbeddedEndpoint.placeholder(info, isUp: isHostUp)
     }
 }

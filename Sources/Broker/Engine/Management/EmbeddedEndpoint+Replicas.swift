@@ -22,7 +22,7 @@ extension EmbeddedEndpoint: ReplicaInspecting {
     /// Adds a member on a node.
     /// - Throws: If there is no such quorum queue, or its leader refuses the change or cannot be reached.
     package func addReplica(vhost: String, queue: String, node: String) async throws(EndpointError) {
-        try await change(vhost, queue, node) { member, number throws(QuorumMember.Refusal) in
+        try await changeOnLeader(vhost, queue, node) { member, number throws(QuorumMember.Refusal) in
             try member.addReplica(on: number)
         }
     }
@@ -30,7 +30,7 @@ extension EmbeddedEndpoint: ReplicaInspecting {
     /// Removes the member on a node.
     /// - Throws: If there is no such quorum queue, or its leader refuses the change or cannot be reached.
     package func removeReplica(vhost: String, queue: String, node: String) async throws(EndpointError) {
-        try await change(vhost, queue, node) { member, number throws(QuorumMember.Refusal) in
+        try await changeOnLeader(vhost, queue, node) { member, number throws(QuorumMember.Refusal) in
             try member.removeReplica(on: number)
         }
     }
@@ -38,7 +38,7 @@ extension EmbeddedEndpoint: ReplicaInspecting {
     /// Moves the leader to the member on a node.
     /// - Throws: If there is no such quorum queue, or its leader refuses the change or cannot be reached.
     package func transferLeader(vhost: String, queue: String, to node: String) async throws(EndpointError) {
-        try await change(vhost, queue, node) { member, number throws(QuorumMember.Refusal) in
+        try await changeOnLeader(vhost, queue, node) { member, number throws(QuorumMember.Refusal) in
             try member.transferLeader(to: number)
         }
     }
@@ -47,18 +47,9 @@ extension EmbeddedEndpoint: ReplicaInspecting {
     /// does not stop the others; the first error is thrown at the end.
     /// - Throws: The error of the first move that failed.
     package func rebalanceLeaders() async throws(EndpointError) {
-        typealias LedQueue = (id: QueueID, balance: LeaderBalance.Queue, term: UInt64)
         // Each leader reports its own queues: a node need not be a member of every queue.
         let reports: [(number: UInt32, name: String, queues: [LedQueue])] = try await askAll { node, reply in
-            let upNodes = [node.number] + node.replicas.upNodes
-            let queues = node.quorum.sorted.compactMap { queue -> LedQueue? in
-                guard case .tells(let term) = node.knowledge(of: queue.queue) else { return nil }
-                let onlineMembers = node.quorumHolders(of: queue.queue).filter(upNodes.contains)
-                return (
-                    QueueID(vhost: queue.queue.virtualHost.name, name: queue.queue.name),
-                    LeaderBalance.Queue(id: queue.queue.id, leader: node.number, online: onlineMembers), term
-                )
-            }
+            let queues = Self.queuesLed(by: node)
             reply((node.number, node.configuration.name, queues))
         }
         // A deposed leader may still report the queue as its own, so keep the report with the highest term.
@@ -78,8 +69,23 @@ extension EmbeddedEndpoint: ReplicaInspecting {
         if let firstFailure { throw firstFailure }
     }
 
+    /// A quorum queue as its leader reports it.
+    private typealias LedQueue = (id: QueueID, balance: LeaderBalance.Queue, term: UInt64)
+
+    private static func queuesLed(by node: Node) -> [LedQueue] {
+        let upNodes = [node.number] + node.replicas.upNodes
+        return node.quorum.sorted.compactMap { queue -> LedQueue? in
+            guard case .tells(let term) = node.knowledge(of: queue.queue) else { return nil }
+            let onlineMembers = node.quorumHolders(of: queue.queue).filter(upNodes.contains)
+            return (
+                QueueID(vhost: queue.queue.virtualHost.name, name: queue.queue.name),
+                LeaderBalance.Queue(id: queue.queue.id, leader: node.number, online: onlineMembers), term
+            )
+        }
+    }
+
     /// Runs `work` on the leader of a quorum queue, passing the number of the node called `name`.
-    private func change(
+    private func changeOnLeader(
         _ vhost: String, _ queue: String, _ name: String,
         _ work: @escaping @Sendable (QuorumMember, UInt32) throws(QuorumMember.Refusal) -> Void
     ) async throws(EndpointError) {

@@ -137,7 +137,7 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
         _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
     ) async throws(EndpointError) -> Value {
         let answer: Result<Value, EndpointError>? = await (other ?? loop).ask { node, reply in
-            guard evenStarting || node.cluster?.hasServed != false else { return reply(.failure(starting)) }
+            if !evenStarting, let member = node.cluster, !member.hasServed { return reply(.failure(starting)) }
             work(node) { reply($0.map(Result.success)) }
         }
         guard let answer else { throw stopped }

@@ -39,7 +39,7 @@ extension Node {
         let queues: [Queue]
         let outcome: PublishOutcome
         do throws(EndpointError) {
-            (queues, outcome) = try put(message, vhost: vhost, exchange: exchange, about: resource)
+            (queues, outcome) = try routeAndPublish(message, vhost: vhost, exchange: exchange, about: resource)
         } catch {
             return completed(.failure(error))
         }
@@ -53,7 +53,7 @@ extension Node {
     }
 
     /// Gives a message to the queues that it is routed to. Returns those queues and the outcome for the local ones.
-    private func put(
+    private func routeAndPublish(
         _ message: EncodedMessage, vhost: String, exchange: String, about resource: String
     ) throws(EndpointError) -> ([Queue], PublishOutcome) {
         if alarms.isShort { throw .refused(resource, reason: "the broker is \(alarms.shortageReason)") }
@@ -65,11 +65,13 @@ extension Node {
             throw .refused(resource, reason: "it is internal: only exchanges publish to it")
         }
         return try message.header.withUnsafeBytes { header in
-            Result { () throws(EndpointError) in try put(message, header: header, on: route, about: resource) }
+            Result { () throws(EndpointError) in
+                try routeAndPublish(message, header: header, on: route, about: resource)
+            }
         }.get()
     }
 
-    private func put(
+    private func routeAndPublish(
         _ message: EncodedMessage, header: UnsafeRawBufferPointer, on route: CachedRoute, about resource: String
     ) throws(EndpointError) -> ([Queue], PublishOutcome) {
         guard let scan = try? ContentHeaderScan(payload: header) else {

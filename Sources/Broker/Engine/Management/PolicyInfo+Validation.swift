@@ -40,6 +40,11 @@ extension PolicyInfo {
         {
             return "\(locator.erlangTerm) invalid queue-master-locator value"
         }
+        return unknownSettingsProblem
+    }
+
+    private var unknownSettingsProblem: String? {
+        let sortedSettings = definition.sorted { $0.key < $1.key }
         let unknownSettings = sortedSettings.filter {
             PolicySetting.byName[$0.key] == nil && !Self.mirroring.contains($0.key) && $0.key != "queue-master-locator"
         }
@@ -129,10 +134,16 @@ private struct PolicySetting {
     }
 
     private static func choice(_ noun: String, _ values: [String]) -> PolicySetting {
-        PolicySetting(noun: noun) { $0.stringValue.map(values.contains) ?? false }
+        PolicySetting(noun: noun) { value in
+            guard let text = value.stringValue else { return false }
+            return values.contains(text)
+        }
     }
 
     private static func number(_ noun: String, from least: Int = 0, to most: Int = .max) -> PolicySetting {
-        PolicySetting(noun: noun) { $0.integerValue.map { (least...most).contains($0) } ?? false }
+        PolicySetting(noun: noun) { value in
+            guard let number = value.integerValue else { return false }
+            return (least...most).contains(number)
+        }
     }
 }

@@ -29,35 +29,40 @@ final class QuorumFetch {
         node.request(.get(queue: queue.queue.name, noAck: false), in: queue.queue.virtualHost.name) { [self] answer in
             switch answer {
             case .got(let entry, let source):
-                messages.append(node.message(entry, in: source, truncate: truncate))
-                fetchedBytes += messages.last?.payload.count ?? 0
-                pseudoConsumers.append(entry.subscription)
-                let settlement: QuorumSettlement? =
-                    switch mode {
-                    case .remove: .ack
-                    case .rejectRemove: .discard
-                    // `giveBack` ends the pseudo-consumer, which requeues the message.
-                    case .requeue, .rejectRequeue: nil
-                    }
-                if let settlement { queue.settle(entry.subscription, entry.sequence, settlement) }
-                node.store.release(entry.record)
+                readAndSettle(entry, from: source, in: node)
                 begin(in: node, completed)
             // Report a failure only if no message has been read yet. Otherwise the messages already read must reach the
             // caller, because they may have left the queue and would be lost.
             case .failed(let exception) where messages.isEmpty:
-                giveBack()
+                endPseudoConsumers()
                 completed(.failure(exception))
             default: end(completed)
             }
         }
     }
 
+    /// Adds a message to the result, and removes it from the queue if `mode` asks for that.
+    private func readAndSettle(_ entry: QueueEntry, from source: Queue, in node: Node) {
+        messages.append(node.message(entry, in: source, truncate: truncate))
+        fetchedBytes += messages.last?.payload.count ?? 0
+        pseudoConsumers.append(entry.subscription)
+        let settlement: QuorumSettlement? =
+            switch mode {
+            case .remove: .ack
+            case .rejectRemove: .discard
+            // The message is requeued when `endPseudoConsumers` runs.
+            case .requeue, .rejectRequeue: nil
+            }
+        if let settlement { queue.settle(entry.subscription, entry.sequence, settlement) }
+        node.store.release(entry.record)
+    }
+
     private func end(_ completed: (Result<[FetchedMessage], ProtocolException>) -> Void) {
-        giveBack()
+        endPseudoConsumers()
         completed(.success(messages))
     }
 
-    private func giveBack() {
+    private func endPseudoConsumers() {
         for id in pseudoConsumers { queue.end(id) }
         pseudoConsumers = []
     }

@@ -25,36 +25,49 @@ struct SettingsCopy: Sendable {
     /// The effective settings. They include the configured users, and leave out the settings of users that have been
     /// deleted.
     func list(_ kinds: [Setting.Kind], vhost: String? = nil, name: String? = nil) -> [Setting] {
-        let configuredNames = users.fixed.map(\.name).filter { name == nil || $0.exact == name.exact }
-        func storedSettings(_ kind: Setting.Kind, in table: SettingTable) -> [Setting] {
-            table.list(kind, name: name).filter { !$0.id.kind.belongsToUser || has(user: $0.id.name) }
-        }
-        func brokerSettings(_ kind: Setting.Kind) -> [Setting] {
-            guard kind == .user else { return storedSettings(kind, in: global) }
-            let configuredUsers = configuredNames.compactMap(users.user(named:)).map(Setting.user)
-            // A configured user hides a stored user of the same name.
-            let storedUsers = storedSettings(kind, in: global).filter { users.user(named: $0.id.name) == nil }
-            return (configuredUsers + storedUsers).sorted { $0.id.name < $1.id.name }
-        }
-        func vhostSettings(_ kind: Setting.Kind, of vhost: String, in table: SettingTable) -> [Setting] {
-            switch kind {
-            case .vhost: return [table[.vhost] ?? .vhost(VhostMetadata(name: vhost))]
-            case .permission:
-                // A configured user without a stored permission may do everything.
-                let impliedPermissions = configuredNames.filter { !table.has(.permission, $0) }
-                    .compactMap { users.permission(of: $0, in: vhost, table, isStored: false) }
-                let permissions = storedSettings(kind, in: table) + impliedPermissions.map(Setting.permission)
-                return permissions.sorted { $0.id.name < $1.id.name }
-            default: return storedSettings(kind, in: table)
-            }
-        }
-        var settings = kinds.filter { !$0.isOfVhost }.flatMap(brokerSettings)
+        var settings = kinds.filter { !$0.isOfVhost }.flatMap { brokerSettings($0, named: name) }
         let vhostNames = vhost.map { [$0] } ?? hosts.sortedNames
         for vhostName in vhostNames {
             guard let table = hosts[vhostName] else { continue }
-            for kind in kinds where kind.isOfVhost { settings += vhostSettings(kind, of: vhostName, in: table) }
+            for kind in kinds where kind.isOfVhost {
+                settings += vhostSettings(kind, named: name, of: vhostName, in: table)
+            }
         }
         return settings
+    }
+
+    /// The names of the users from the startup configuration; only `name` if it is given.
+    private func configuredNames(matching name: String?) -> [String] {
+        users.fixed.map(\.name).filter { name == nil || $0.exact == name.exact }
+    }
+
+    /// The settings in a table, without those of users that have been deleted.
+    private func storedSettings(_ kind: Setting.Kind, named name: String?, in table: SettingTable) -> [Setting] {
+        table.list(kind, name: name).filter { !$0.id.kind.belongsToUser || has(user: $0.id.name) }
+    }
+
+    private func brokerSettings(_ kind: Setting.Kind, named name: String?) -> [Setting] {
+        let stored = storedSettings(kind, named: name, in: global)
+        guard kind == .user else { return stored }
+        let configuredUsers = configuredNames(matching: name).compactMap(users.user(named:)).map(Setting.user)
+        // A configured user hides a stored user of the same name.
+        let storedUsers = stored.filter { users.user(named: $0.id.name) == nil }
+        return (configuredUsers + storedUsers).sorted { $0.id.name < $1.id.name }
+    }
+
+    private func vhostSettings(_ kind: Setting.Kind, named name: String?, of vhost: String, in table: SettingTable)
+        -> [Setting]
+    {
+        switch kind {
+        case .vhost: return [table[.vhost] ?? .vhost(VhostMetadata(name: vhost))]
+        case .permission:
+            // A configured user without a stored permission may do everything.
+            let impliedPermissions = configuredNames(matching: name).filter { !table.has(.permission, $0) }
+                .compactMap { users.permission(of: $0, in: vhost, table, isStored: false) }
+            let permissions = storedSettings(kind, named: name, in: table) + impliedPermissions.map(Setting.permission)
+            return permissions.sorted { $0.id.name < $1.id.name }
+        default: return storedSettings(kind, named: name, in: table)
+        }
     }
 }
 

@@ -99,7 +99,7 @@ struct Alarms {
     /// Raises the disk alarm if the node's share of the free bytes is less than the node needs.
     mutating func update(diskFree: Int?, sharedBy nodes: Int, needed: Int) {
         self.diskFree = diskFree
-        isDiskShort = diskFree.map { $0 / nodes < needed } ?? false
+        isDiskShort = if let diskFree { diskFree / nodes < needed } else { false }
     }
 
     /// Returns the deadline for a timer that triggers the next check, or nil if such a timer is already set.

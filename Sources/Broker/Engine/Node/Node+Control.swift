@@ -52,19 +52,19 @@ extension Node {
         _ queues: some Collection<Queue?>, perSlice: Int, _ visit: @escaping (Queue) -> Void,
         finished: @escaping () -> Void
     ) {
-        inTicks(
+        visitInSlices(
             queues, perSlice: perSlice, { if let queue = $0, !queue.isDeleted { visit(queue) } }, finished: finished)
     }
 
     /// Visits the clients' connections, some in each tick, then calls `finished`.
     func visitConnections(_ visit: @escaping (Connection) -> Void, finished: @escaping () -> Void) {
-        inTicks(clientConnections, { if $0.phase != .closed { visit($0) } }, finished: finished)
+        visitInSlices(clientConnections, { if $0.phase != .closed { visit($0) } }, finished: finished)
     }
 
     /// Visits the clients' channels, by connection and number, some in each tick, then calls `finished`.
     func visitChannels(_ visit: @escaping (Channel) -> Void, finished: @escaping () -> Void) {
         let channels = clientConnections.flatMap(\.sortedChannels)
-        inTicks(channels, { channel in if channel.phase != .ended { visit(channel) } }, finished: finished)
+        visitInSlices(channels, { channel in if channel.phase != .ended { visit(channel) } }, finished: finished)
     }
 
     /// Visits every unacknowledged delivery, a slice per tick. If `change` returns an entry, it replaces the delivery's
@@ -100,7 +100,7 @@ extension Node {
         wakeUnlessTicking()
     }
 
-    private func inTicks<Element>(
+    private func visitInSlices<Element>(
         _ elements: some Collection<Element>, perSlice: Int = Limits.listedPerSlice,
         _ visit: @escaping (Element) -> Void, finished: @escaping () -> Void
     ) {

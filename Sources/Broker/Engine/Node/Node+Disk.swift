@@ -1,7 +1,8 @@
 internal import WarrenAMQP
 package import WarrenJournal
 
-/// What the node does when a disk write completes or fails. The completion itself is handled in `MessageStore.written`.
+/// What the node does when a disk write completes or fails. The completion itself is handled in
+/// `MessageStore.writeCompleted`.
 extension Node {
     /// The disk failure after which nothing can be stored any more.
     package var storageFailure: StorageError? { store.failure }

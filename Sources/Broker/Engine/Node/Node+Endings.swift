@@ -16,7 +16,7 @@ extension Node {
     /// Cancels consumers at once and removes them from their queues: the first slice now, the others in later ticks.
     func cancel(_ consumers: [Consumer]) {
         // Store each queue with its consumer, because a consumer does not retain its queue.
-        // order-free: an array
+        // order-free: `consumers` is an array.
         var remainingConsumers = consumers.filter { !$0.isCancelled }.map { (consumer: $0, queue: $0.queue) }[...]
         for (consumer, queue) in remainingConsumers { queue.cancel(consumer) }
         let sliceSize = slice(Limits.consumersPerSlice)
@@ -44,8 +44,8 @@ extension Node {
         var remainingConsumers = queue.consumers.all[...]
         let sliceSize = slice(Limits.consumersPerSlice)
         inSlices { [queue] _ in
-            for consumer in remainingConsumers.prefix(sliceSize)
-            where !consumer.isCancelled && relayed?.willTellEnd(of: consumer) != true {
+            for consumer in remainingConsumers.prefix(sliceSize) where !consumer.isCancelled {
+                if let relayed, relayed.willTellEnd(of: consumer) { continue }
                 consumer.channel.queueDeleted(under: consumer)
             }
             remainingConsumers = remainingConsumers.dropFirst(sliceSize)

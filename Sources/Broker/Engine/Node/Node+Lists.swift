@@ -2,7 +2,8 @@
 extension Node {
     /// Number of open connections, without relays.
     var openConnectionCount: Int {
-        connections.values.reduce(0) { $0 + ($1.phase == .open && !$1.isRelay ? 1 : 0) }  // order-free: a sum
+        // order-free: a count is the same in any order.
+        connections.values.count { $0.phase == .open && !$0.isRelay }
     }
 
     /// The connections of this node's own clients, oldest first.

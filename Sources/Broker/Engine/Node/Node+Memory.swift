@@ -19,14 +19,7 @@ extension Node {
             alarms.beginScanUnlessIdle(topology.queues)
         }
         if alarms.queueScan.isRunning, alarms.continueScan(topology.queues) {
-            measureMemory()
-            closeConnectionHoldingMostMemory()
-            serveRelays()
-            store.defragmentation.beginIfWorthIt()
-            alarms.shareRoom(memoryInUse: memoryInUse)
-            if !alarms.isShort { resumeReading() }
-            store.eviction.evictUnacked(inMemoryCheck: alarms.memoryWindow)
-            alarms.endMeasurement()
+            finishMemoryScan()
         }
         let didRaiseAlarm = alarms.update(memoryInUse: memoryInUse)
         if didRaiseAlarm { quorum.memoryIsShort() }
@@ -36,8 +29,21 @@ extension Node {
         }
     }
 
+    /// Measures the memory once all queues have been scanned, and frees or rations it as needed.
+    private func finishMemoryScan() {
+        measureMemory()
+        closeConnectionHoldingMostMemory()
+        freeMemoryOfPausedRelays()
+        store.defragmentation.beginIfWorthIt()
+        alarms.shareRoom(memoryInUse: memoryInUse)
+        if !alarms.isShort { resumeReading() }
+        store.eviction.evictUnacked(inMemoryCheck: alarms.memoryWindow)
+        alarms.endMeasurement()
+    }
+
     private func measureMemory() {
-        let buffers = connections.values.reduce(0) { $0 + $1.residentBytes }  // order-free: a sum
+        // order-free: a sum is the same in any order.
+        let buffers = connections.values.reduce(0) { $0 + $1.residentBytes }
         alarms.measure(bytesOutsideQueues: buffers + quorum.residentBytes + configuration.memoryElsewhere())
     }
 
@@ -50,9 +56,20 @@ extension Node {
         guard alarms.isMemoryShort else { return }
         // Only one connection is closed at a time, so check again even if the node stays idle.
         watchMemory()
+        guard isUnfinishedWorkTooLarge else { return }
+        let largestHolder = clientConnections.max { $0.unfinished.bytes < $1.unfinished.bytes }
+        largestHolder?.fail(
+            ProtocolException(
+                .resourceError, "memory is short, and this connection has the most unfinished messages and transactions"
+            ))
+    }
+
+    /// Whether the clients' unfinished messages, held-back frames and open transactions take too much of the limit.
+    private var isUnfinishedWorkTooLarge: Bool {
         var totalUnfinishedBytes = 0
         var largestMessage = 0
-        for connection in connections.values where !connection.isRelay {  // order-free: a sum and a maximum
+        // order-free: a sum and a maximum are the same in any order.
+        for connection in connections.values where !connection.isRelay {
             let unfinished = connection.unfinished
             totalUnfinishedBytes += unfinished.bytes
             largestMessage = max(largestMessage, unfinished.largestMessage)
@@ -63,12 +80,7 @@ extension Node {
         let isFarAboveLimit = memoryInUse > limit + limit / 4
         let toleratedBytes = isFarAboveLimit ? limit / 4 : limit / 2
         // The largest message does not count, because a single message may be larger than the limit.
-        guard totalUnfinishedBytes - largestMessage > toleratedBytes else { return }
-        let largestHolder = clientConnections.max { $0.unfinished.bytes < $1.unfinished.bytes }
-        largestHolder?.fail(
-            ProtocolException(
-                .resourceError, "memory is short, and this connection has the most unfinished messages and transactions"
-            ))
+        return totalUnfinishedBytes - largestMessage > toleratedBytes
     }
 
     /// Whether the disk or a mirror is so far behind that publishers must wait.
@@ -96,7 +108,7 @@ extension Node {
     /// Frees as much memory as possible on the relays that an alarm has paused. Deliveries held for a disconnected
     /// client are requeued. A relay with a partly received message or transaction is read again, because only finishing
     /// it frees its memory.
-    private func serveRelays() {
+    private func freeMemoryOfPausedRelays() {
         guard alarms.isShort else { return }
         for relay in alarms.paused where relay.isClientGone && !relay.wantsReading {
             for channel in relay.sortedChannels where channel.unacked.count > 0 || !channel.consumers.isEmpty {

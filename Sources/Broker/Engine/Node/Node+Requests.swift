@@ -46,21 +46,25 @@ extension Node {
             guard budget > 0, let pending = work.nextRequest() else { return }
             let classic = pending.request.queueName.flatMap { pending.virtualHost.queuesByName[$0]?.classic }
             if let classic, !classic.catchUp(before: pending, budget: &budget) { continue }
-            do throws(ProtocolException) {
-                if let outcome = try carryOut(pending.request, from: pending.origin, in: pending.virtualHost) {
-                    if pending.request.isAboutTopology {
-                        answerDurably(pending.origin, outcome)
-                    } else {
-                        answer(pending.origin, outcome)
-                    }
-                }
-            } catch {
-                // Send the error through `answerDurably` too, so that it cannot overtake earlier answers that wait for
-                // the disk.
-                answerDurably(pending.origin, .failed(error))
-            }
+            carryOutAndAnswer(pending)
             // Apply this request's changes now, because the next request may depend on them, even on another channel.
             applyProposals()
+        }
+    }
+
+    private func carryOutAndAnswer(_ pending: PendingRequest) {
+        do throws(ProtocolException) {
+            if let outcome = try carryOut(pending.request, from: pending.origin, in: pending.virtualHost) {
+                if pending.request.isAboutTopology {
+                    answerDurably(pending.origin, outcome)
+                } else {
+                    answer(pending.origin, outcome)
+                }
+            }
+        } catch {
+            // Send the error through `answerDurably` too, so that it cannot overtake earlier answers that wait for
+            // the disk.
+            answerDurably(pending.origin, .failed(error))
         }
     }
 
@@ -84,25 +88,30 @@ extension Node {
             return
         }
         while let proposal = work.nextProposal() {
-            let affectsDurableObjects = survives(proposal.change)
-            let outcome = apply(proposal.change, index: topology.index + 1)
-            // A failed change had no effect, so it is not journaled.
-            let mustJournal = if case .failed = outcome { false } else { affectsDurableObjects }
-            if mustJournal { store.topology.journal(proposal.change, index: topology.index) }
-            let didJournalCascade = store.topology.journalCascade()
-            // After a bind, the channel may handle further binds while the answer waits for the disk.
-            var bindingChannel: Channel?
-            if case .bind = proposal.change, case .channel(let reference) = proposal.origin {
-                bindingChannel = channel(reference)
-            }
-            bindingChannel?.bound()
-            defer { bindingChannel?.replay() }
-            if mustJournal || didJournalCascade {
-                // The answer promises that the change survives a restart.
-                store.whenDurable(.answer(proposal.origin, outcome))
-            } else {
-                answerDurably(proposal.origin, outcome)
-            }
+            applyAndJournal(proposal)
+        }
+    }
+
+    /// Applies a change on a single node, journals it if it must survive a restart, and answers its request.
+    private func applyAndJournal(_ proposal: Proposal) {
+        let affectsDurableObjects = survives(proposal.change)
+        let outcome = apply(proposal.change, index: topology.index + 1)
+        // A failed change had no effect, so it is not journaled.
+        let mustJournal = if case .failed = outcome { false } else { affectsDurableObjects }
+        if mustJournal { store.topology.journal(proposal.change, index: topology.index) }
+        let didJournalCascade = store.topology.journalCascade()
+        // After a bind, the channel may handle further binds while the answer waits for the disk.
+        var bindingChannel: Channel?
+        if case .bind = proposal.change, case .channel(let reference) = proposal.origin {
+            bindingChannel = channel(reference)
+        }
+        bindingChannel?.bound()
+        defer { bindingChannel?.replay() }
+        if mustJournal || didJournalCascade {
+            // The answer promises that the change survives a restart.
+            store.whenDurable(.answer(proposal.origin, outcome))
+        } else {
+            answerDurably(proposal.origin, outcome)
         }
     }
 
@@ -166,18 +175,24 @@ extension Node {
             if case .queue(let name) = binding.destination { _ = try usableQueue(name, by: origin, in: host) }
             return propose(.unbind(virtualHost: host.name, exchange: exchange, binding), from: origin)
         case .reap(let id):
-            guard let queue = queue(id: id) else { return .done }
-            let isOwnerless = hasNoOwner(queue)
-            guard isOwnerless || queue.isUnusedTooLong else {
-                // The queue is in use again. A later deletion starts its wait from the beginning.
-                queue.stored?.deadLettering.deletion = nil
-                return .done
-            }
-            if queue.classic?.mustWait(toCarryOut: request, from: origin) == true { return .done }
-            if isOwnerless { return proposeDeletion(of: queue, from: origin) }
-            proposeEnd(ofUnused: queue)
+            return deleteIfNoLongerNeeded(request, queueID: id, from: origin)
+        }
+    }
+
+    /// Deletes a queue if it still has no owner or is still expired. Returns the answer, or nil if it will come later.
+    private func deleteIfNoLongerNeeded(_ request: NodeRequest, queueID id: UInt64, from origin: Origin) -> NodeAnswer?
+    {
+        guard let queue = queue(id: id) else { return .done }
+        let isOwnerless = hasNoOwner(queue)
+        guard isOwnerless || queue.isUnusedTooLong else {
+            // The queue is in use again. A later deletion starts its wait from the beginning.
+            queue.stored?.deadLettering.deletion = nil
             return .done
         }
+        if let classic = queue.classic, classic.mustWait(toCarryOut: request, from: origin) { return .done }
+        if isOwnerless { return proposeDeletion(of: queue, from: origin) }
+        proposeEnd(ofUnused: queue)
+        return .done
     }
 
     /// Whether the queue must be deleted because its last consumer, or the connection that owns it, has ended.
@@ -272,6 +287,13 @@ extension Node {
             if !passive, classic.mustWait(toCarryOut: request, from: origin) { return nil }
         }
         if passive { return try usableQueue(name, by: origin, in: host).carryOut(request, from: origin) }
+        return try proposeDeclaration(request, name, settings, from: origin, in: host)
+    }
+
+    /// Checks the arguments and the vhost's queue limit, and then proposes to declare the queue.
+    private func proposeDeclaration(
+        _ request: NodeRequest, _ name: String, _ settings: QueueDefinition, from origin: Origin, in host: VirtualHost
+    ) throws(ProtocolException) -> NodeAnswer? {
         do throws(ProtocolException) {
             try QueueArguments.check(settings, queue: name, virtualHost: host.name)
         } catch {
@@ -292,7 +314,7 @@ extension Node {
         let queue = try usableQueue(name, by: origin, in: host)
         // Only the queue's home node knows whether the queue is used or empty, so it decides. If the home is down, an
         // unconditional delete is proposed from here.
-        if let relayed = queue.relayed, !ifUnused, !ifEmpty, cluster?.isUp(relayed.home) == false {
+        if let relayed = queue.relayed, !ifUnused, !ifEmpty, let cluster, !cluster.isUp(relayed.home) {
             return proposeDeletion(of: queue, from: origin)
         }
         return try queue.carryOut(request, from: origin)
@@ -306,7 +328,7 @@ extension Node {
     /// Proposes to delete an expired queue. Unlike other deletions, this one is dropped if it is not applied in time or
     /// if a client uses the queue again; it is proposed again while the queue stays unused.
     private func proposeEnd(ofUnused queue: Queue) {
-        guard cluster?.metadata.isEndProposed(ofUnused: queue.id) != true else { return }
+        if let cluster, cluster.metadata.isEndProposed(ofUnused: queue.id) { return }
         let change = TopologyChange.deleteQueue(virtualHost: queue.virtualHost.name, name: queue.name, id: queue.id)
         work.add(Proposal(change: change, origin: .check, unused: queue.id))
     }

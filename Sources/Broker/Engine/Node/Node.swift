@@ -89,8 +89,10 @@ package final class Node {
     }
 
     deinit {
-        for connection in connections.values { connection.dissolve() }  // order-free: each by itself
-        for host in topology.virtualHosts.values { host.dissolve() }  // order-free: each by itself
+        // order-free: each element is handled independently of the others.
+        for connection in connections.values { connection.dissolve() }
+        // order-free: each element is handled independently of the others.
+        for host in topology.virtualHosts.values { host.dissolve() }
     }
 
     // MARK: Connections
@@ -158,6 +160,11 @@ package final class Node {
         if let quorum = queue.quorum { return add(quorum) }
         guard let classic = queue.classic else { return }
         classic.watchUse()
+        tieToOwnerIfExclusive(queue)
+    }
+
+    /// Makes sure that an exclusive queue on this node is deleted with the connection that owns it.
+    private func tieToOwnerIfExclusive(_ queue: Queue) {
         if let owner = queue.settings.exclusiveOwner, queue.settings.home == cluster?.home {
             // The owner may have disconnected before the declaration was applied.
             if connections[owner]?.isFinished ?? true {
@@ -206,15 +213,7 @@ package final class Node {
         failRequests()
         // Resume dead-lettering, because refused messages may still be waiting for the disk or for other nodes.
         goOnDeadLettering()
-        while let task = work.nextTask() {
-            // Finish the tasks that a caller, a commit or an acknowledgement depends on. The others are dropped,
-            // because they only concern messages in memory.
-            if case .control(let step) = task { while !step(self) {} }
-            if case .endTransaction(let end) = task { while !end.proceed(in: self) {} }
-            if case .giveBack(let deliveries) = task {
-                while deliveries.hasDecided, !deliveries.continueReturning(in: self) {}
-            }
-        }
+        finishEssentialTasks()
         // The clients' last acknowledgements may not have gone to their quorum queues yet.
         advanceGroups()
         store.journalStop()
@@ -222,6 +221,18 @@ package final class Node {
         store.flush()
         // Other nodes must get the last acknowledgements too, for their queues and their mirrors.
         cluster?.sendLast()
+    }
+
+    /// Finishes the tasks that a caller, a commit or an acknowledgement depends on. The others are dropped, because
+    /// they only concern messages in memory.
+    private func finishEssentialTasks() {
+        while let task = work.nextTask() {
+            if case .control(let step) = task { while !step(self) {} }
+            if case .endTransaction(let end) = task { while !end.proceed(in: self) {} }
+            if case .giveBack(let deliveries) = task {
+                while deliveries.hasDecided, !deliveries.continueReturning(in: self) {}
+            }
+        }
     }
 
     /// Carries out what has been asked for since the last tick, within this tick's limits.
@@ -238,7 +249,7 @@ package final class Node {
         if rollForward.isDue { rollForward.proceed() }
         advanceGroups()
         carryOutTasks()
-        deliver()
+        deliverFromScheduledQueues()
         dropOverLength()
         let hasMoreToEvict = store.evictSome()
         store.flush()
@@ -252,8 +263,9 @@ package final class Node {
     /// Whether there is work that another tick could do at once.
     private var hasPendingWork: Bool {
         if work.hasRequests, takesRequests { return true }
-        return work.hasOtherWork || quorum.isBusy || rollForward.isDue || cluster?.mirrors.isBusy == true
-            || alarms.queueScan.isRunning
+        if work.hasOtherWork || quorum.isBusy || rollForward.isDue { return true }
+        if let cluster, cluster.mirrors.isBusy { return true }
+        return alarms.queueScan.isRunning
     }
 
     /// Requests a tick, unless one is running.
@@ -265,7 +277,7 @@ package final class Node {
         if let cluster { cluster.advance() } else { replicas.advance(now: now.nanoseconds) }
     }
 
-    private func deliver() {
+    private func deliverFromScheduledQueues() {
         var budget = slice(Limits.deliveriesPerTick)
         var turnsLeft = work.scheduled.count
         var servedCount = 0
@@ -289,20 +301,29 @@ package final class Node {
 
     private func flush(_ connection: Connection) {
         connection.isDirty = false
+        sendConfirms(of: connection)
+        connection.transport?.update(connection)
+        guard connection.hasRoom else { return }
+        connection.resumeStalled()
+        continueBodies(of: connection)
+        if connection.outbound.count > 0 { noteDirty(connection) }
+    }
+
+    private func sendConfirms(of connection: Connection) {
         for channel in connection.confirming {
             channel.hasConfirmsToSend = false
             channel.sendConfirms()
         }
         connection.confirming.removeAll(keepingCapacity: true)
-        connection.transport?.update(connection)
-        guard connection.hasRoom else { return }
-        connection.resumeStalled()
+    }
+
+    /// Sends more of the long bodies, and resumes each channel whose body is complete.
+    private func continueBodies(of connection: Connection) {
         for channel in connection.sendingBodies where channel.continueBody() {
             connection.sendingBodies.removeAll { $0 === channel }
             if channel.confirms.hasUnsent { channel.noteConfirms() }
             channel.bodySent()
         }
-        if connection.outbound.count > 0 { noteDirty(connection) }
     }
 
     // MARK: Tasks in slices

@@ -18,12 +18,26 @@ struct Addressing {
         guard var parts = try? HeaderParts(payload), var headers = try? parts.headers() else {
             throw ProtocolException(.syntaxError, "content header that cannot be read")
         }
-        if parts.replyTo?.withUnsafeBytes(DirectReplyTo.isName) == true {
+        if let replyTo = parts.replyTo, replyTo.withUnsafeBytes(DirectReplyTo.isName) {
             guard let replyAddress else {
                 throw ProtocolException(.preconditionFailed, "fast reply consumer does not exist")
             }
             parts.replyTo = Array(replyAddress.utf8)
         }
+        copies = try Self.copyKeys(in: headers)
+        if let blindHeader = headers[CopyHeader.blind.rawValue] {
+            blindCopies = blindHeader.routingKeys.distinct
+            headers = FieldTable(headers.pairs.filter { $0.name != CopyHeader.blind.rawValue })
+            parts.setHeaders(headers)
+        }
+        header = parts.payload
+        copies = copies.distinct
+        try checkLimits()
+    }
+
+    /// The routing keys of `CC` and `BCC`. Throws if either header is not an array.
+    private static func copyKeys(in headers: FieldTable) throws(ProtocolException) -> [[UInt8]] {
+        var copies: [[UInt8]] = []
         for name in [CopyHeader.open.rawValue, CopyHeader.blind.rawValue] {
             guard let value = headers[name] else { continue }
             guard case .array = value else {
@@ -34,13 +48,10 @@ struct Addressing {
             }
             copies += value.routingKeys
         }
-        if let blindHeader = headers[CopyHeader.blind.rawValue] {
-            blindCopies = blindHeader.routingKeys.distinct
-            headers = FieldTable(headers.pairs.filter { $0.name != CopyHeader.blind.rawValue })
-            parts.setHeaders(headers)
-        }
-        header = parts.payload
-        copies = copies.distinct
+        return copies
+    }
+
+    private func checkLimits() throws(ProtocolException) {
         guard copies.count <= Limits.copyKeys else {
             throw ProtocolException(
                 .preconditionFailed,

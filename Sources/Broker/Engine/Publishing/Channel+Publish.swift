@@ -67,14 +67,7 @@ extension Channel {
             let queues = route.queues(for: content.payload)
             var record: RecordPosition?
             if !queues.isEmpty || isMandatory || !route.replies.isEmpty {
-                let newRecord = node.store.memory.allocate(
-                    MessageRecord.byteCount(
-                        key: key.count, header: content.payload.count, body: body.count, isChunked: false))
-                let bodyStart = MessageRecord.begin(
-                    node.store.memory.bytes(of: newRecord), key: key, header: content.payload,
-                    bodyBytes: body.count, isChunked: false)
-                if let start = body.baseAddress { bodyStart.copyMemory(from: start, byteCount: body.count) }
-                record = newRecord
+                record = storeMessage(key: key, header: content.payload, body: body, in: node)
             }
             let message = PublishedMessage(
                 record: record, bodyBytes: body.count, isPersistent: content.scan.deliveryMode == 2, lifetime: lifetime,
@@ -91,6 +84,21 @@ extension Channel {
             }
         #endif
         return frame.byteCount
+    }
+
+    /// Copies a message that has arrived in one piece into a new record.
+    @inline(__always)
+    private func storeMessage(
+        key: UnsafeRawBufferPointer, header: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, in node: Node
+    ) -> RecordPosition {
+        let record = node.store.memory.allocate(
+            MessageRecord.byteCount(
+                key: key.count, header: header.count, body: body.count, isChunked: false))
+        let bodyStart = MessageRecord.begin(
+            node.store.memory.bytes(of: record), key: key, header: header,
+            bodyBytes: body.count, isChunked: false)
+        if let start = body.baseAddress { bodyStart.copyMemory(from: start, byteCount: body.count) }
+        return record
     }
 
     @inline(__always)
@@ -125,7 +133,8 @@ extension Channel {
     /// Whether the client must wait, because too much is on its way to one of the queues.
     private func isBackedUp(_ route: CachedRoute) -> Bool {
         guard route.dependsOnHeaders else { return route.queues.contains { $0.isBackedUp(for: connection) } }
-        return connection.relays.values.contains { $0.mustWait() }  // order-free: whether there is any
+        // order-free: this only checks whether any element matches.
+        return connection.relays.values.contains { $0.mustWait() }
     }
 
     private struct Content {
@@ -181,18 +190,7 @@ extension Channel {
             throw ProtocolException(
                 .unexpectedFrame, "expected content body, got non content body frame instead")
         }
-        var reader = ByteReader(payload)
-        let classID = reader.uint16(.big) ?? 0
-        guard classID == BasicPublish.id.classID else {
-            throw ProtocolException(
-                .unexpectedFrame, "expected content header for class 60, got one for class \(classID) instead")
-        }
-        let scan: ContentHeaderScan
-        do throws(WireError) {
-            scan = try ContentHeaderScan(payload: payload)
-        } catch {
-            throw ProtocolException(.syntaxError, "content header that cannot be read")
-        }
+        let scan = try scanContentHeader(payload)
         try check(Content(payload: payload, scan: scan))
         try assembly?.begin(
             published: payload, scan: scan, replyAddress: replyQueue?.name, in: node,
@@ -201,6 +199,21 @@ extension Channel {
             try connection.checkPublish(copies: copies, on: route)
         }
         completeIfWhole()
+    }
+
+    /// Reads a content header. Throws if it is malformed, or does not belong to the class `basic`.
+    private func scanContentHeader(_ payload: UnsafeRawBufferPointer) throws(ProtocolException) -> ContentHeaderScan {
+        var reader = ByteReader(payload)
+        let classID = reader.uint16(.big) ?? 0
+        guard classID == BasicPublish.id.classID else {
+            throw ProtocolException(
+                .unexpectedFrame, "expected content header for class 60, got one for class \(classID) instead")
+        }
+        do throws(WireError) {
+            return try ContentHeaderScan(payload: payload)
+        } catch {
+            throw ProtocolException(.syntaxError, "content header that cannot be read")
+        }
     }
 
     func receiveBody(_ payload: UnsafeRawBufferPointer) throws(ProtocolException) {
@@ -252,7 +265,7 @@ extension Channel {
     /// Publishes a complete message, or adds it to the open transaction.
     @inline(__always)
     private func accept(_ publish: Publish, in node: Node) {
-        if publish.route.isRelayed, transaction == nil, !node.isLocal(publish) { return refuse(publish) }
+        if publish.route.isRelayed, transaction == nil, !node.isLocal(publish) { return refuseRelayed(publish) }
         connection.countPublish(bodyBytes: publish.message.bodyBytes, copies: publish.queues.count)
         guard transaction == nil else {
             // A message in a transaction from another node is counted later, at the commit.
@@ -265,7 +278,7 @@ extension Channel {
     }
 
     /// Refuses a relayed message: its sender believes that this node leads the queue, but it does not.
-    private func refuse(_ publish: Publish) {
+    private func refuseRelayed(_ publish: Publish) {
         if let record = publish.message.record { node.store.release(record) }
         if registerConfirm(of: publish, .refused) == nil { node.statistics.messages.dropUnroutable &+= 1 }
     }

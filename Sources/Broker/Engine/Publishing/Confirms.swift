@@ -54,7 +54,7 @@ struct Confirms {
             if refused { outstanding[index].isRefused = true }
             guard outstanding[index].waitingFor == 0 else { continue }
             if index == 0, !outstanding[0].isRefused {
-                advance()
+                extendSettledRun()
             } else {
                 settledBeyond.append(number)
             }
@@ -62,7 +62,7 @@ struct Confirms {
     }
 
     /// Moves settled publishes from the front of `outstanding` to `settledRun`.
-    private mutating func advance() {
+    private mutating func extendSettledRun() {
         while let first = outstanding.first, first.waitingFor == 0, !first.isRefused, !first.isSent {
             outstanding.removeFirst()
             settledRun += 1
@@ -81,6 +81,22 @@ struct Confirms {
             ack(confirmedUpTo, settledRun > 1)
             settledRun = 0
         }
+        ackedCount += confirmIndividually(ack: ack, nack: nack)
+        while let first = outstanding.first, first.isSent {
+            outstanding.removeFirst()
+            confirmedUpTo += 1
+        }
+        // There is no need to call `extendSettledRun`: every settled publish has been confirmed, so the first
+        // remaining one is unsettled.
+        return ackedCount
+    }
+
+    /// Sends one confirm for each publish in `settledBeyond`, and returns how many of them were acknowledged.
+    @inline(__always)
+    private mutating func confirmIndividually(
+        ack: (_ number: UInt64, _ multiple: Bool) -> Void, nack: (_ number: UInt64) -> Void
+    ) -> Int {
+        var ackedCount = 0
         for number in settledBeyond where number > confirmedUpTo {
             let index = Int(number - confirmedUpTo - 1)
             guard index < outstanding.count, !outstanding[index].isSent else { continue }
@@ -93,12 +109,6 @@ struct Confirms {
             }
         }
         settledBeyond.removeAll(keepingCapacity: true)
-        while let first = outstanding.first, first.isSent {
-            outstanding.removeFirst()
-            confirmedUpTo += 1
-        }
-        // There is no need to call `advance`: every settled publish has been confirmed, so the first remaining one is
-        // unsettled.
         return ackedCount
     }
 

@@ -27,24 +27,27 @@ final class Firehose {
     /// Traces a message that has been routed. `channel` is nil if it came over the management API.
     func published(_ publish: Publish, on channel: Channel?) {
         guard let record = publish.message.record else { return }
-        note(record, as: "publish." + publish.route.exchange.name, in: publish.route.virtualHost, on: channel) {
+        queueTraceEvent(
+            record, as: "publish." + publish.route.exchange.name, in: publish.route.virtualHost, on: channel
+        ) {
             $0["routed_queues"] = .array(publish.queues.map { .string($0.name) })
         }
     }
 
     /// Traces a message that is delivered to a consumer or returned by `basic.get`.
     func delivered(_ entry: QueueEntry, from queue: Queue, on channel: Channel) {
-        note(entry.record, as: "deliver." + queue.name, in: queue.virtualHost, on: channel) {
+        queueTraceEvent(entry.record, as: "deliver." + queue.name, in: queue.virtualHost, on: channel) {
             $0["redelivered"] = .int32(entry.isRedelivered ? 1 : 0)
         }
     }
 
-    private func note(
+    private func queueTraceEvent(
         _ record: RecordPosition, as routingKey: String, in host: VirtualHost, on channel: Channel?,
         describe: (inout FieldTable) -> Void
     ) {
+        guard host.isTracing else { return }
         // Skip relays, because the node that the client is connected to traces those messages.
-        guard host.isTracing, channel?.connection.isRelay != true else { return }
+        if let channel, channel.connection.isRelay { return }
         guard let traceExchange = host.exchanges[Self.exchange], traceExchange.bindingCount > 0 else { return }
         var headers: FieldTable = ["vhost": .string(host.name), "node": .string(node.configuration.name)]
         if let channel {

@@ -9,6 +9,8 @@ struct HeaderParts {
 
     /// Class, weight and size of the body.
     private let start: UnsafeRawBufferPointer
+    /// The length of `start`: class 2, weight 2 and body size 8.
+    private static let startBytes = 12
     private let flags: PropertyFlags
     /// The unchanged properties: those before `headers`, those between `headers` and `reply_to`, and those after
     /// `expiration`.
@@ -25,8 +27,7 @@ struct HeaderParts {
             let endOffset = payload.count - reader.remaining
             return UnsafeRawBufferPointer(rebasing: payload[startOffset..<endOffset])
         }
-        // The class and the weight take 2 bytes each, and the body size takes 8.
-        start = try reader.readBytes(12)
+        start = try reader.readBytes(Self.startBytes)
         flags = PropertyFlags(rawValue: try reader.readUInt16())
         var remaining = reader.remaining
         if flags.contains(.contentType) { _ = try reader.readShortBytes() }
@@ -57,7 +58,7 @@ struct HeaderParts {
         var writer = WireWriter()
         writer.write(headers)
         // Drop the table's 4-byte length prefix.
-        pairs = Array(writer.bytes.dropFirst(4))
+        pairs = Array(writer.bytes.dropFirst(MemoryLayout<UInt32>.size))
     }
 
     /// The payload with the changes.

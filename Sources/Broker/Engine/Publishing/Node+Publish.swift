@@ -22,12 +22,12 @@ extension Node {
     /// Does the same as `publish`, but does not update the statistics.
     @inline(__always)
     func place(_ publish: Publish, from publisher: PublishOrigin) -> PublishOutcome {
-        if let record = publish.message.record, !isPlain(publish.route) {
+        if let record = publish.message.record, !isKnownLocal(publish.route) {
             deliverReplies(of: publish)
             if !isLocal(publish) {
                 switch publisher {
-                case .client, .control, .notice: return send(record, of: publish, from: publisher)
-                case .commit, .deadLetter: return post(publish, from: publisher)
+                case .client, .control, .notice: return sendToReceivers(record, of: publish, from: publisher)
+                case .commit, .deadLetter: return postToOutboxes(publish, from: publisher)
                 }
             }
         }
@@ -39,17 +39,19 @@ extension Node {
     /// Whether a route is known to lead to local queues only. This is not known if the topology has changed since the
     /// route was computed.
     @inline(__always)
-    private func isPlain(_ route: CachedRoute) -> Bool { !route.mayLeaveNode && route.version == topology.version }
+    private func isKnownLocal(_ route: CachedRoute) -> Bool { !route.mayLeaveNode && route.version == topology.version }
 
     /// Whether all queues of a publish are local.
     @inline(__always)
-    func isLocal(_ publish: Publish) -> Bool { isPlain(publish.route) || publish.queues.allSatisfy(\.isLocal) }
+    func isLocal(_ publish: Publish) -> Bool { isKnownLocal(publish.route) || publish.queues.allSatisfy(\.isLocal) }
 
     // MARK: Other nodes and quorum queues
 
     /// Sends a message straight to its receivers. If this node fails before the message arrives, the message is lost
     /// and is never confirmed.
-    private func send(_ record: RecordPosition, of publish: Publish, from publisher: PublishOrigin) -> PublishOutcome {
+    private func sendToReceivers(_ record: RecordPosition, of publish: Publish, from publisher: PublishOrigin)
+        -> PublishOutcome
+    {
         let receivers = publish.queues.receivers
         var localPublish = publish
         localPublish.queues.removeAll { !$0.isLocal }
@@ -79,26 +81,10 @@ extension Node {
     }
 
     /// Puts a message into the outboxes of its receivers. It reaches them even if this node crashes; see `RollForward`.
-    private func post(_ publish: Publish, from publisher: PublishOrigin) -> PublishOutcome {
-        var targets: [(outbox: TransactionOutbox, ids: [UInt64])] = []
-        // The index in `targets` of each home node's outbox. Quorum queues are not listed, because each has its own
-        // outbox.
-        var targetIndexByHome: [UInt32: Int] = [:]
+    private func postToOutboxes(_ publish: Publish, from publisher: PublishOrigin) -> PublishOutcome {
         var localPublish = publish
         localPublish.queues.removeAll { !$0.isLocal }
-        for queue in publish.queues {
-            switch queue.contents {
-            case .classic: break
-            case .quorum: targets.append((rollForward.outbox(for: .queue(queue.id), in: self), []))
-            case .relayed(let relayed):
-                let index = targetIndexByHome[relayed.home] ?? targets.count
-                if index == targets.count {
-                    targets.append((rollForward.outbox(for: .home(relayed.home), in: self), []))
-                }
-                targetIndexByHome[relayed.home] = index
-                targets[index].ids.append(queue.id)
-            }
-        }
+        let targets = outboxTargets(of: publish)
         localPublish.queues += targets.map { $0.outbox.messages.queue }
         let outcome = enqueue(localPublish, from: publisher)
         for (outbox, ids) in targets {
@@ -118,13 +104,35 @@ extension Node {
         return outcome
     }
 
+    /// The outboxes for the queues that are not local. A home node's outbox comes with the ids of its queues.
+    private func outboxTargets(of publish: Publish) -> [(outbox: TransactionOutbox, ids: [UInt64])] {
+        var targets: [(outbox: TransactionOutbox, ids: [UInt64])] = []
+        // The index in `targets` of each home node's outbox. Quorum queues are not listed, because each has its own
+        // outbox.
+        var targetIndexByHome: [UInt32: Int] = [:]
+        for queue in publish.queues {
+            switch queue.contents {
+            case .classic: break
+            case .quorum: targets.append((rollForward.outbox(for: .queue(queue.id), in: self), []))
+            case .relayed(let relayed):
+                let index = targetIndexByHome[relayed.home] ?? targets.count
+                if index == targets.count {
+                    targets.append((rollForward.outbox(for: .home(relayed.home), in: self), []))
+                }
+                targetIndexByHome[relayed.home] = index
+                targets[index].ids.append(queue.id)
+            }
+        }
+        return targets
+    }
+
     // MARK: Local queues
 
     @inline(__always)
     private func enqueue(_ publish: Publish, from publisher: PublishOrigin) -> PublishOutcome {
         let message = publish.message
         guard let record = message.record, !publish.queues.isEmpty else {
-            unroutable(message, on: publish.route, from: publisher.channel)
+            returnOrDrop(message, on: publish.route, from: publisher.channel)
             return .settled
         }
         if publish.route.mayRefuse, isRefused(publish, from: publisher) {
@@ -211,7 +219,7 @@ extension Node {
     /// confirm follows the return (RabbitMQ, "Publisher Confirms": "the broker will confirm once the exchange verifies
     /// a message won't route to any queue"). A direct reply counts as unroutable too, as in RabbitMQ 3: it is
     /// delivered, and returned if it is mandatory.
-    private func unroutable(_ message: PublishedMessage, on route: CachedRoute, from channel: Channel?) {
+    private func returnOrDrop(_ message: PublishedMessage, on route: CachedRoute, from channel: Channel?) {
         if message.isMandatory, let channel, let record = message.record {
             statistics.messages.returnUnroutable &+= 1
             channel.counters.returnUnroutable &+= 1

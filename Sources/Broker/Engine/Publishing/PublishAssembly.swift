@@ -76,7 +76,7 @@ struct PublishAssembly {
         isPersistent = scan.deliveryMode == 2
         let newRecord = node.store.memory.allocate(
             MessageRecord.byteCount(key: key.count, header: payload.count, body: bodyBytes, isChunked: isChunked))
-        write(newRecord, in: node)
+        writeKeyAndHeader(to: newRecord, in: node)
         record = newRecord
         let bytes = node.store.memory.bytes(of: newRecord)
         let shape = MessageRecord.shape(of: bytes)
@@ -101,7 +101,7 @@ struct PublishAssembly {
         return queue.isLocal || isTransactional
     }
 
-    private func write(_ record: RecordPosition, in node: Node) {
+    private func writeKeyAndHeader(to record: RecordPosition, in node: Node) {
         key.withUnsafeBytes { key in
             (header ?? []).withUnsafeBytes { header in
                 _ = MessageRecord.begin(
@@ -121,6 +121,15 @@ struct PublishAssembly {
             received += payload.count
             return true
         }
+        appendToChunks(payload, of: record, shape, in: node)
+        return true
+    }
+
+    /// Copies part of a large body into its chunks. A chunk that becomes complete is journaled if the body has an id.
+    private mutating func appendToChunks(
+        _ payload: UnsafeRawBufferPointer, of record: RecordPosition, _ shape: MessageRecord.Shape, in node: Node
+    ) {
+        guard let start = payload.baseAddress else { return }
         var copiedBytes = 0
         while copiedBytes < payload.count {
             let index = received / Limits.chunkBytes
@@ -139,7 +148,6 @@ struct PublishAssembly {
             }
             MessageRecord.setChunk(index, to: chunk, of: node.store.memory.bytes(of: record), shape)
         }
-        return true
     }
 
     /// The memory allocated so far for the record and its chunks. A body without chunks counts in full from the start,

@@ -32,7 +32,8 @@ struct ClientCounts {
     init(isShared: Bool) { self.isShared = isShared }
 
     func total(_ key: Key) -> Int {
-        ofPeers.values.reduce(own[key] ?? 0) { $0 + ($1[key] ?? 0) }  // order-free: a sum
+        // order-free: a sum is the same in any order.
+        ofPeers.values.reduce(own[key] ?? 0) { $0 + ($1[key] ?? 0) }
     }
 
     mutating func add(_ number: Int, for key: Key) {
@@ -49,7 +50,8 @@ struct ClientCounts {
         if id.kind == .userLimit { changed.formUnion([Key(.userConnections, id.name), Key(.userChannels, id.name)]) }
     }
 
-    mutating func peerUp() { changed.formUnion(own.keys) }  // order-free: a set
+    // order-free: the keys go into a set.
+    mutating func peerUp() { changed.formUnion(own.keys) }
     mutating func peerDown(_ peer: UInt32) { ofPeers[peer] = nil }
 
     /// Handles a frame of kind `ClusterFrame.Kind.clientCount`.

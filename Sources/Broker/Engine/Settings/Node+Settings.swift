@@ -28,13 +28,17 @@ extension Node {
         guard id.kind == .user else { return .done }
         topology.clearLimitsAndPermissions(of: id.name)
         guard user(named: id.name) == nil else { return .done }
-        // order-free: sorted below
-        let userConnections = connections.values.filter { !$0.isRelay && $0.user.utf8.elementsEqual(id.name.utf8) }
+        closeConnections(ofDeletedUser: id.name)
+        return .done
+    }
+
+    private func closeConnections(ofDeletedUser name: String) {
+        // order-free: the connections are sorted below.
+        let userConnections = connections.values.filter { !$0.isRelay && $0.user.utf8.elementsEqual(name.utf8) }
         for connection in userConnections.sorted(by: { $0.id < $1.id }) where connection.phase != .closing {
-            connection.fail(ProtocolException(.connectionForced, "user '\(id.name)' is deleted"))
+            connection.fail(ProtocolException(.connectionForced, "user '\(name)' is deleted"))
             noteDirty(connection)
         }
-        return .done
     }
 
     /// Changes the table that holds a setting, and updates what depends on it.
@@ -87,9 +91,10 @@ extension Node {
     func withDefaultType(
         _ definition: QueueDefinition, of name: String, in host: VirtualHost
     ) -> QueueDefinition {
-        guard host.metadata.defaultQueueType == QuorumSettings.type, definition.takesDefaultType,
-            host.queuesByName[name]?.settings.isQuorum != false
-        else { return definition }
+        guard host.metadata.defaultQueueType == QuorumSettings.type, definition.takesDefaultType else {
+            return definition
+        }
+        if let existingQueue = host.queuesByName[name], !existingQueue.settings.isQuorum { return definition }
         var definition = definition
         definition.makeQuorum()
         return definition

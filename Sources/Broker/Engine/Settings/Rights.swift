@@ -125,9 +125,10 @@ final class Rights {
     private func check(key: String, on exchange: String, isPublish: Bool) throws(ProtocolException) {
         // Apply the topic permission to a missing exchange too, because it may be declared before the request is
         // carried out.
-        guard case .topicPermission(let permission)? = host.settings[.topicPermission, user, detail: exchange],
-            host.exchanges[exchange].map({ $0.settings.kind == .topic }) ?? true
-        else { return }
+        guard case .topicPermission(let permission)? = host.settings[.topicPermission, user, detail: exchange] else {
+            return
+        }
+        if let existingExchange = host.exchanges[exchange], existingExchange.settings.kind != .topic { return }
         let rules = topics[exchange] ?? (Rule(permission.expanded(\.write)), Rule(permission.expanded(\.read)))
         topics[exchange] = rules
         try check(isPublish ? rules.write : rules.read, key, "topic '\(key)' in exchange '\(exchange)'")

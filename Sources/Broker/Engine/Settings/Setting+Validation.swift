@@ -15,12 +15,7 @@ extension Setting {
     /// - Throws: An `EndpointError` if the setting is invalid, or could not be read back after a restart.
     func checked() throws(EndpointError) -> Setting {
         let resource = id.description
-        let isNamed = ![.vhost, .tracing, .vhostLimit].contains(id.kind)
-        let lacksName = isNamed && id.name.isEmpty
-        let lacksVhost = id.kind.isOfVhost && id.vhost.isEmpty
-        guard id.isStorable, !lacksName, !lacksVhost else {
-            throw .refused(resource, reason: "a name has 1 to 255 bytes")
-        }
+        try checkNames(resource)
         var stored = self
         switch self {
         case .user(let user): stored = .user(try Self.hashed(user, resource))
@@ -45,15 +40,7 @@ extension Setting {
         case .topicPermission(let permission):
             try Self.check([permission.expanded(\.write), permission.expanded(\.read)], resource)
         case .operatorPolicy(var policy):
-            let unknownSettings = policy.definition.sorted { $0.key < $1.key }.filter {
-                !Self.operatorKeys.contains($0.key)
-            }
-            if !unknownSettings.isEmpty {
-                let pairs = unknownSettings.map { "{\(JSONValue.string($0.key).erlangTerm),\($0.value.erlangTerm)}" }
-                throw .invalid(resource, "[\(pairs.joined(separator: ","))] are not recognised policy settings")
-            }
-            // Called only to throw if the policy is invalid.
-            _ = try Policy(checking: policy)
+            try Self.check(operatorPolicy: policy, resource)
             policy.isOperator = true
             stored = .operatorPolicy(policy)
         }
@@ -61,6 +48,29 @@ extension Setting {
             throw .refused(resource, reason: "its values cannot be kept: \(flaw)")
         }
         return stored
+    }
+
+    /// Throws if a name that this kind of setting needs is empty, or if any name is too long.
+    private func checkNames(_ resource: String) throws(EndpointError) {
+        let isNamed = ![.vhost, .tracing, .vhostLimit].contains(id.kind)
+        let lacksName = isNamed && id.name.isEmpty
+        let lacksVhost = id.kind.isOfVhost && id.vhost.isEmpty
+        guard id.isStorable, !lacksName, !lacksVhost else {
+            throw .refused(resource, reason: "a name has 1 to 255 bytes")
+        }
+    }
+
+    /// Throws if the policy is invalid, or has a setting that an operator policy may not have.
+    private static func check(operatorPolicy policy: PolicyInfo, _ resource: String) throws(EndpointError) {
+        let unknownSettings = policy.definition.sorted { $0.key < $1.key }.filter {
+            !Self.operatorKeys.contains($0.key)
+        }
+        if !unknownSettings.isEmpty {
+            let pairs = unknownSettings.map { "{\(JSONValue.string($0.key).erlangTerm),\($0.value.erlangTerm)}" }
+            throw .invalid(resource, "[\(pairs.joined(separator: ","))] are not recognised policy settings")
+        }
+        // Called only to throw if the policy is invalid.
+        _ = try Policy(checking: policy)
     }
 
     private static func hashed(_ user: UserInfo, _ resource: String) throws(EndpointError) -> UserInfo {

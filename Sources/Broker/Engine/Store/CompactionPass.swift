@@ -35,6 +35,9 @@ final class CompactionPass {
         case channel(Channel, tag: UInt64)
     }
 
+    /// A name in a record whose message is still held, with its holder and its expiry in that queue.
+    private typealias NeededName = (name: MessageName, holder: Holder, wallExpiry: UInt64)
+
     init(_ segments: [SegmentSize], keptBytes: Int, isWhole: Bool) {
         self.segments = segments[...]
         self.keptBytes = keptBytes
@@ -45,9 +48,9 @@ final class CompactionPass {
     func proceed(in node: Node) -> Bool {
         isParked = false
         switch step {
-        case .begin: begin(in: node)
+        case .begin: beginSegment(in: node)
         case .collectUnacked: collectUnacked(in: node)
-        case .write: write(in: node)
+        case .write: copyRecords(in: node)
         }
         return isParked || !node.store.space.isRunning(self)
     }
@@ -64,7 +67,7 @@ final class CompactionPass {
         resume(in: node)
     }
 
-    private func begin(in node: Node) {
+    private func beginSegment(in node: Node) {
         while let size = segments.first, node.store.segmentUse.count(in: size.segment) == 0 { moveToNextSegment() }
         guard let size = segments.first, isWhole || !node.store.space.isRoomEnough(before: size.segment),
             node.store.failure == nil
@@ -121,7 +124,7 @@ final class CompactionPass {
             finished: { [self] in resume(in: $0) })
     }
 
-    private func write(in node: Node) {
+    private func copyRecords(in node: Node) {
         guard let contents, let size = segments.first else { return end(in: node) }
         guard !node.store.isBusy else {
             // Let the disk catch up first.
@@ -133,13 +136,18 @@ final class CompactionPass {
         var recordBudget = node.slice(Limits.rewrittenPerSlice)
         var byteBudget = Limits.rewrittenBytesPerSlice
         while nextRecord < contents.recordCount, recordBudget > 0, byteBudget > 0 {
-            let written = contents.withRecord(nextRecord) { write($0, in: node) }
+            let written = contents.withRecord(nextRecord) { copyIfNeeded($0, in: node) }
             byteBudget -= written.bytes
             recordBudget -= max(1, written.names)
             nextRecord += 1
         }
         copiedBytes += Int(node.store.journal.appended.rawValue - start.rawValue)
         guard nextRecord == contents.recordCount else { return }
+        finishAttempt(on: size, contents, in: node)
+    }
+
+    /// Moves on if the segment has been emptied. Otherwise tries it again, up to `Limits.rewritingAttempts` times.
+    private func finishAttempt(on size: SegmentSize, _ contents: SegmentContents, in node: Node) {
         guard node.store.segmentUse.count(in: size.segment) > 0 else { return moveToNextSegment() }
         if let failure = contents.failure, !isWhole {
             // A message that is still needed cannot be read.
@@ -155,16 +163,10 @@ final class CompactionPass {
     }
 
     /// Copies a record if it is still needed. Returns how many bytes were written, and how many names were looked up.
-    private func write(_ record: JournalRecord, in node: Node) -> (bytes: Int, names: Int) {
+    private func copyIfNeeded(_ record: JournalRecord, in node: Node) -> (bytes: Int, names: Int) {
         if record.kind == RecordKind.chunk.rawValue { return (node.store.bodies.rewriteChunk(record), 1) }
         guard let publish = PublishRecord(record) else { return (0, 0) }
-        var neededNames: [(name: MessageName, holder: Holder, wallExpiry: UInt64)] = []
-        for index in 0..<publish.nameCount {
-            let name = publish.name(index)
-            if let holder = holder(of: name, record.location, in: node), hasBody(of: publish, name, holder, in: node) {
-                neededNames.append((name, holder, publish.expiry(index)))
-            }
-        }
+        let neededNames = neededNames(in: publish, at: record.location, in: node)
         guard !neededNames.isEmpty else { return (0, publish.nameCount) }
         let location = node.store.journal(
             copyOf: publish, as: record.kind == RecordKind.transient.rawValue ? .transient : .publish,
@@ -173,14 +175,33 @@ final class CompactionPass {
         for (name, holder, _) in neededNames {
             node.store.keep(bodyBytes: bodyBytes, in: location.segment)
             node.store.unkeep(bodyBytes: bodyBytes, in: record.location.segment)
-            switch holder {
-            case .queue(let queue):
-                _ = queue.update(name.sequence) { moved($0, from: record.location, to: location, in: node) }
-            case .channel(let channel, let tag):
-                _ = channel.unacked.update(tag) { moved($0, from: record.location, to: location, in: node) }
-            }
+            moveEntry(name, of: holder, from: record.location, to: location, in: node)
         }
         return (publish.message.count, publish.nameCount)
+    }
+
+    /// Points the entry that a queue or a channel holds to the message's new location in the journal.
+    private func moveEntry(
+        _ name: MessageName, of holder: Holder, from old: JournalLocation, to new: JournalLocation, in node: Node
+    ) {
+        switch holder {
+        case .queue(let queue):
+            _ = queue.update(name.sequence) { moved($0, from: old, to: new, in: node) }
+        case .channel(let channel, let tag):
+            _ = channel.unacked.update(tag) { moved($0, from: old, to: new, in: node) }
+        }
+    }
+
+    /// The names in a record whose messages a queue or a channel still holds.
+    private func neededNames(in publish: PublishRecord, at location: JournalLocation, in node: Node) -> [NeededName] {
+        var neededNames: [NeededName] = []
+        for index in 0..<publish.nameCount {
+            let name = publish.name(index)
+            if let holder = holder(of: name, location, in: node), hasBody(of: publish, name, holder, in: node) {
+                neededNames.append((name, holder, publish.expiry(index)))
+            }
+        }
+        return neededNames
     }
 
     /// Returns the entry with the message's new journal location, and updates the record in memory if there is one.
@@ -207,7 +228,9 @@ final class CompactionPass {
         {
             return .channel(channel, tag: delivery.tag)
         }
-        guard let stored = queue.stored, stored.entry(name.sequence)?.isJournaled(in: location.segment) == true else {
+        guard let stored = queue.stored, let entry = stored.entry(name.sequence),
+            entry.isJournaled(in: location.segment)
+        else {
             return nil
         }
         return .queue(stored)

@@ -26,6 +26,11 @@ final class Defragmentation {
         guard wastedBytes - immovableBytes > max(liveBytes, allowedBytes) else { return }
         isRunning = true
         hasRelocated = false
+        relocateReadyMessages()
+    }
+
+    /// Visits all queues, a slice per tick, and then goes on with the unacknowledged messages.
+    private func relocateReadyMessages() {
         let replyQueues: [Queue?] = store.node.waitingReplies.queues
         var queues = [store.node.topology.queues.slots, replyQueues].joined()[...]
         var place = DefragmentationPlace()
@@ -70,20 +75,24 @@ final class Defragmentation {
         // The chunks of a large body belong to one record, so a record that several queues share stays where it is.
         guard !isShared else { return nil }
         let shape = MessageRecord.shape(of: oldBytes)
-        for index in 0..<shape.chunkCount {
-            var chunk = MessageRecord.chunk(index, of: oldBytes, shape)
-            guard let memory = chunk.memory, store.memory.isLone(memory), store.memory.references(to: memory) == 1
-            else {
-                continue
-            }
-            chunk.memory = relocate(memory)
-            MessageRecord.setChunk(index, to: chunk, of: oldBytes, shape)
-        }
+        relocateChunks(of: oldBytes, shape)
         guard store.memory.isLone(entry.record) else { return nil }
         let id = MessageRecord.bodyID(of: oldBytes, shape)
         let record = relocate(entry.record)
         if id != 0 { store.bodies[id] = record }
         return entry.warmed(at: record)
+    }
+
+    private func relocateChunks(of record: UnsafeMutableRawPointer, _ shape: MessageRecord.Shape) {
+        for index in 0..<shape.chunkCount {
+            var chunk = MessageRecord.chunk(index, of: record, shape)
+            guard let memory = chunk.memory, store.memory.isLone(memory), store.memory.references(to: memory) == 1
+            else {
+                continue
+            }
+            chunk.memory = relocate(memory)
+            MessageRecord.setChunk(index, to: chunk, of: record, shape)
+        }
     }
 
     /// Returns the entry with a record that no other queue shares, copying the record if necessary. Nil if the record

@@ -57,8 +57,12 @@ final class JournalSpace {
             removal = (lastRemovable.segment, store.journal.appended)
             return
         }
-        // The oldest segment is needed only for the topology or a Raft group, and blocks the removal of all later
-        // segments. Rewrite that data if it is small compared with the whole journal.
+        rewriteMetadata(through: lastSegment, topologyFloor: topologyFloor)
+    }
+
+    /// Called when the oldest segment is needed only for the topology or a Raft group, and so blocks the removal of all
+    /// later segments. Rewrites that data if it is small compared with the whole journal.
+    private func rewriteMetadata(through lastSegment: UInt64, topologyFloor: UInt64) {
         // A damaged journal counts as infinitely large, so that the rewrite always takes place.
         let journalBytes = damagedThrough == nil ? store.journal.byteCount : .max
         #if PLANTED_FAULTS

@@ -113,7 +113,7 @@ final class LargeBodies {
         let count = MessageRecord.chunkBytes(index, of: shape.bodyBytes)
         store.fetch([JournalFetch.Piece(at: chunk.location, expectedBytes: ChunkRecord.headerBytes + count)]) {
             [self] fetch, node in
-            receive(fetch, index, of: record, shape)
+            storeFetchedChunk(fetch, index, of: record, shape)
             store.release(record)
             for ready in waiters.removeValue(forKey: chunk.location) ?? [] { ready(node) }
         }
@@ -132,7 +132,7 @@ final class LargeBodies {
         return firstMissingIndex == nil
     }
 
-    private func receive(
+    private func storeFetchedChunk(
         _ fetch: JournalFetch, _ index: Int, of record: RecordPosition, _ shape: MessageRecord.Shape
     ) {
         let bytes = store.memory.bytes(of: record)
@@ -143,13 +143,7 @@ final class LargeBodies {
         let id = MessageRecord.bodyID(of: bytes, shape)
         do throws(StorageError) {
             let memory = try fetch.withRecord(0) { journalRecord -> RecordPosition? in
-                guard journalRecord.kind == RecordKind.chunk.rawValue, let chunk = ChunkRecord(journalRecord.payload),
-                    chunk.body == id,
-                    chunk.index == UInt64(index), chunk.bytes.count == count, let start = chunk.bytes.baseAddress
-                else { return nil }
-                let memory = store.memory.allocate(count)
-                store.memory.bytes(of: memory).copyMemory(from: start, byteCount: count)
-                return memory
+                copyChunk(from: journalRecord, index, ofBody: id, byteCount: count)
             }
             guard let memory else { return store.fail(misplaced: chunk.location) }
             chunk.memory = memory
@@ -157,6 +151,19 @@ final class LargeBodies {
         } catch {
             store.fail(error)
         }
+    }
+
+    /// Copies a chunk from its journal record into memory; nil if the record does not hold the expected chunk.
+    private func copyChunk(from journalRecord: JournalRecord, _ index: Int, ofBody id: UInt64, byteCount count: Int)
+        -> RecordPosition?
+    {
+        guard journalRecord.kind == RecordKind.chunk.rawValue, let chunk = ChunkRecord(journalRecord.payload),
+            chunk.body == id,
+            chunk.index == UInt64(index), chunk.bytes.count == count, let start = chunk.bytes.baseAddress
+        else { return nil }
+        let memory = store.memory.allocate(count)
+        store.memory.bytes(of: memory).copyMemory(from: start, byteCount: count)
+        return memory
     }
 
     /// Frees the memory of a chunk that is on disk.

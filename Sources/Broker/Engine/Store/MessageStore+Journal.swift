@@ -50,16 +50,7 @@ extension MessageStore {
         guard !node.alarms.isDiskShort else { return nil }
         let shape = shape(of: entry.record)
         if shape.isChunked {
-            guard bodies.journalChunks(of: entry.record, shape, pendingBytes: Limits.rewritingPendingBytes) else {
-                return nil
-            }
-            // Only the chunks are evicted. The record stays in memory because it holds their locations. Set the
-            // record's location to that of the latest journal write, so that eviction can tell when the chunks are on
-            // disk.
-            MessageRecord.setLocation(journal.location, of: memory.bytes(of: entry.record))
-            var spilledEntry = entry
-            spilledEntry.flags |= QueueEntry.chunked
-            return spilledEntry
+            return spillChunks(of: entry, shape)
         }
         // A record has one location, so a message in several queues is written for each of them. A message in many
         // queues stays in memory: its copies would take far more of the disk than they free.
@@ -68,6 +59,20 @@ extension MessageStore {
         let name = MessageName(queue: queue.id, sequence: entry.sequence)
         journal(unsharedEntry.record, as: .transient, name, wallExpiry: wallExpiry(entry.expiry))
         return unsharedEntry.spilled(to: journal.location)
+    }
+
+    /// Journals the chunks of a large body. Returns the message's new entry; nil if this must be continued later.
+    private func spillChunks(of entry: QueueEntry, _ shape: MessageRecord.Shape) -> QueueEntry? {
+        guard bodies.journalChunks(of: entry.record, shape, pendingBytes: Limits.rewritingPendingBytes) else {
+            return nil
+        }
+        // Only the chunks are evicted. The record stays in memory because it holds their locations. Set the
+        // record's location to that of the latest journal write, so that eviction can tell when the chunks are on
+        // disk.
+        MessageRecord.setLocation(journal.location, of: memory.bytes(of: entry.record))
+        var spilledEntry = entry
+        spilledEntry.flags |= QueueEntry.chunked
+        return spilledEntry
     }
 
     /// Journals a message for one queue, outside any commit.

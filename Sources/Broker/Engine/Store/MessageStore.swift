@@ -110,7 +110,7 @@ final class MessageStore {
 
     /// Adds a record that holds only a number.
     func append(_ kind: RecordKind, number: UInt64) {
-        var writer = append(kind, byteCount: 8)
+        var writer = append(kind, byteCount: MemoryLayout<UInt64>.size)
         writer.write(number)
     }
 
@@ -328,11 +328,11 @@ final class MessageStore {
         // Retain the node until the write completes. A weak reference would slow down all reference counting on the
         // node.
         let node: Node = node
-        storage.write(batch) { node.store.written(batch, $0) }
+        storage.write(batch) { node.store.writeCompleted(batch, $0) }
     }
 
     /// The disk has answered a write.
-    private func written(_ batch: JournalBatch, _ error: StorageError?) {
+    private func writeCompleted(_ batch: JournalBatch, _ error: StorageError?) {
         journal.completed(batch, error)
         if let error {
             fail(error)

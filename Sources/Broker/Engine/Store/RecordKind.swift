@@ -132,7 +132,9 @@ struct PublishRecord {
     init?(_ record: JournalRecord) {
         switch RecordKind(rawValue: record.kind) {
         case .publish?, .transient?: self.init(record.payload)
-        case .transactionPublish?: self.init(record.payload.dropFirst(8))
+        case .transactionPublish?:
+            let commitNumberBytes = MemoryLayout<UInt64>.size
+            self.init(record.payload.dropFirst(commitNumberBytes))
         default: return nil
         }
     }

@@ -70,7 +70,8 @@ final class RecoveredMessages {
         lastArrival = max(lastArrival, endArrival)
         endedRanges.append(range)
         endedUpTo = max(endedUpTo, endArrival)
-        var sequences = outOfOrderEntries.keys.filter(range.contains)  // order-free: sorted below
+        // order-free: the result is sorted below.
+        var sequences = outOfOrderEntries.keys.filter(range.contains)
         var place = firstPlace(from: range.lowerBound)
         while place < entries.count, entries[place].arrival <= endArrival {
             let entry = entries[place]

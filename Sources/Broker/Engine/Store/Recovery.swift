@@ -61,17 +61,12 @@ private final class Recovery {
                     + "them. Start that one, or start with --salvage to go on without them and their messages.")
         }
         store.resume(after: journal)
-        if !cleanStopMarks.isEmpty { store.journalStart() }
-        // Trust the record of a clean shutdown only if the journal is undamaged, because a later record that cancelled
-        // it may have been lost.
-        if journal.damage.isEmpty { for name in cleanStopMarks { messages[name.queue]?.deliveredUpTo = name.sequence } }
+        applyCleanStop(of: journal)
         store.topology.recovered(from: journal.segments.first?.segment ?? 0)
         summary.damage = journal.damage
-        groups.isHeld = true
-        groups.isSalvaged = !journal.damage.isEmpty
-        node.storedGroups = groups
+        handOverRaftGroups(of: journal)
         node.rollForward.restore(&messages, in: node)
-        if let cluster = node.cluster { restart(cluster) } else { finish() }
+        if let cluster = node.cluster { restart(cluster) } else { restoreQueues() }
         // Fail the start if the store has already failed. Otherwise the node would start and then close every
         // connection.
         if let failure = store.failure { throw failure }
@@ -79,6 +74,21 @@ private final class Recovery {
         // Damage triggers a compaction. A cluster member postpones it until it knows which messages it may keep.
         if node.cluster == nil || journal.damage.isEmpty { store.space.reclaimAfterStart() }
         return summary
+    }
+
+    /// Gives the node the records of its Raft groups, which stay on hold until the node joins the groups.
+    private func handOverRaftGroups(of journal: RecoveredJournal) {
+        groups.isHeld = true
+        groups.isSalvaged = !journal.damage.isEmpty
+        node.storedGroups = groups
+    }
+
+    /// Cancels the record of a clean shutdown, if there is one, and takes from it how far each queue had delivered.
+    private func applyCleanStop(of journal: RecoveredJournal) {
+        if !cleanStopMarks.isEmpty { store.journalStart() }
+        // Trust the record of a clean shutdown only if the journal is undamaged, because a later record that cancelled
+        // it may have been lost.
+        if journal.damage.isEmpty { for name in cleanStopMarks { messages[name.queue]?.deliveredUpTo = name.sequence } }
     }
 
     // MARK: Records
@@ -98,9 +108,10 @@ private final class Recovery {
         switch kind {
         case .transactionPublish, .transactionSettle:
             guard let number = record.payload.firstNumber else { return summary.unreadable += 1 }
+            let payloadAfterNumber = record.payload.dropFirst(MemoryLayout<UInt64>.size)
             uncommitted[number, default: []].append(
                 Uncommitted(
-                    kind: kind == .transactionPublish ? .publish : .settle, bytes: Array(record.payload.dropFirst(8)),
+                    kind: kind == .transactionPublish ? .publish : .settle, bytes: Array(payloadAfterNumber),
                     location: record.location))
         case .committed:
             guard let number = record.payload.firstNumber else { return summary.unreadable += 1 }
@@ -168,14 +179,29 @@ private final class Recovery {
     private func allocate(
         chunked publish: PublishRecord, at location: JournalLocation
     ) -> RecordPosition? {
-        let message = publish.message
-        let shape = publish.shape
         guard let id = publish.bodyID, id != 0 else { return nil }
         let existingRecord = store.bodies[id]
         if let existingRecord, isCopy(publish, of: existingRecord) {
             store.memory.retain(existingRecord)
             return existingRecord
         }
+        let record = copyWithoutChunks(publish, at: location)
+        store.bodies[id] = record
+        store.memory.retain(record)
+        chunked.append(record)
+        // A different message already has this body, so this one is its dead letter and takes over the chunks. The
+        // original ends in the same batch.
+        if let existingRecord { store.bodies.moveChunks(from: existingRecord, to: record) }
+        for (index, chunk) in (chunks.removeValue(forKey: id) ?? [:]).sorted(by: { $0.key < $1.key }) {
+            _ = setChunkLocation(chunk.location, byteCount: chunk.byteCount, ofChunk: index, of: record)
+        }
+        return record
+    }
+
+    /// Copies a journaled message into a new record whose chunks are all still missing.
+    private func copyWithoutChunks(_ publish: PublishRecord, at location: JournalLocation) -> RecordPosition {
+        let message = publish.message
+        let shape = publish.shape
         let record = store.memory.allocate(
             MessageRecord.byteCount(
                 key: shape.keyBytes, header: shape.headerBytes, body: shape.bodyBytes, isChunked: true))
@@ -186,15 +212,6 @@ private final class Recovery {
             (bytes + MessageRecord.memoryBytes).copyMemory(from: start, byteCount: message.count)
         }
         for index in 0..<shape.chunkCount { MessageRecord.setChunk(index, to: MessageRecord.Chunk(), of: bytes, shape) }
-        store.bodies[id] = record
-        store.memory.retain(record)
-        chunked.append(record)
-        // A different message already has this body, so this one is its dead letter and takes over the chunks. The
-        // original ends in the same batch.
-        if let existingRecord { store.bodies.moveChunks(from: existingRecord, to: record) }
-        for (index, chunk) in (chunks.removeValue(forKey: id) ?? [:]).sorted(by: { $0.key < $1.key }) {
-            _ = set(chunk.location, byteCount: chunk.byteCount, ofChunk: index, of: record)
-        }
         return record
     }
 
@@ -216,10 +233,10 @@ private final class Recovery {
             chunks[chunk.body, default: [:]][chunk.index] = (location, chunk.bytes.count)
             return true
         }
-        return set(location, byteCount: chunk.bytes.count, ofChunk: chunk.index, of: record)
+        return setChunkLocation(location, byteCount: chunk.bytes.count, ofChunk: chunk.index, of: record)
     }
 
-    private func set(
+    private func setChunkLocation(
         _ location: JournalLocation, byteCount: Int, ofChunk index: UInt64, of record: RecordPosition
     ) -> Bool {
         let bytes = store.memory.bytes(of: record)
@@ -294,7 +311,7 @@ private final class Recovery {
     // MARK: After the last record
 
     /// Puts the messages into their queues. Messages without a queue are discarded.
-    private func finish() {
+    private func restoreQueues() {
         node.policyRollout.finish(in: node)
         node.joinQuorumQueues()
         for (id, messages) in messages.sorted(by: { $0.key < $1.key }) {
@@ -313,6 +330,20 @@ private final class Recovery {
     /// metadata has caught up with the cluster, so the summary does not count them.
     private func restart(_ cluster: ClusterMember) {
         cluster.recovered = messages
+        restartOrLoseMetadata(of: cluster)
+        // The metadata may also have been lost at an earlier start, if the other nodes have not replaced this member
+        // since.
+        if cluster.metadata.replica.isLost { summary.lostMetadata = 1 }
+        if node.storedGroups.isSalvaged {
+            cluster.metadata.hasLostData = true
+            cluster.metadata.catchUp()
+        }
+        summary.queues = node.topology.queues.count
+        node.statistics.forgetRecovery()
+    }
+
+    /// Restarts the metadata group from its records, or marks its member as lost if they cannot be trusted.
+    private func restartOrLoseMetadata(of cluster: ClusterMember) {
         let stored = node.storedGroups.remove(RaftRecord.metadata)
         do throws(GroupUnreadable) {
             // Treat the metadata as lost if the journal is damaged. The damaged part may hold a vote, and without it
@@ -323,15 +354,6 @@ private final class Recovery {
         } catch {
             cluster.metadata.lose(areOthersLost: node.storedGroups.isSalvaged)
         }
-        // The metadata may also have been lost at an earlier start, if the other nodes have not replaced this member
-        // since.
-        if cluster.metadata.replica.isLost { summary.lostMetadata = 1 }
-        if node.storedGroups.isSalvaged {
-            cluster.metadata.hasLostData = true
-            cluster.metadata.catchUp()
-        }
-        summary.queues = node.topology.queues.count
-        node.statistics.forgetRecovery()
     }
 }
 

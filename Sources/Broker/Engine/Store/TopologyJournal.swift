@@ -44,7 +44,7 @@ final class TopologyJournal {
     /// This matters for auto-delete exchanges that lost their last binding, because a replay might not delete them.
     func journalCascade() -> Bool {
         var didJournal = false
-        // order-free: a change concerns one of them
+        // order-free: a change affects only one vhost.
         for host in store.node.topology.virtualHosts.values where !host.deletedExchanges.isEmpty {
             let deletedNames = host.deletedExchanges
             host.deletedExchanges = []

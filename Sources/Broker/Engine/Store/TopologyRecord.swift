@@ -94,13 +94,7 @@ enum TopologyRecord {
         case .deleteVirtualHost: return (index, .deleteVirtualHost(name: host))
         case .declareExchange:
             let name = try reader.readShortString()
-            guard let kind = ExchangeKind(rawValue: try reader.readShortString()) else { throw .malformed }
-            let isDurable = try reader.readUInt8() != 0
-            let isAutoDelete = try reader.readUInt8() != 0
-            let isInternal = try reader.readUInt8() != 0
-            let settings = ExchangeDefinition(
-                kind: kind, isDurable: isDurable, isAutoDelete: isAutoDelete, isInternal: isInternal,
-                arguments: try reader.readTable())
+            let settings = try readExchangeDefinition(from: &reader)
             return (index, .declareExchange(virtualHost: host, name: name, settings: settings))
         case .deleteExchange:
             return (index, .deleteExchange(virtualHost: host, name: try reader.readShortString(), ifUnused: false))
@@ -115,13 +109,7 @@ enum TopologyRecord {
             return (index, .deleteQueue(virtualHost: host, name: name, id: try reader.readUInt64()))
         case .setPolicy:
             let name = try reader.readShortString()
-            guard let target = Policy.Target(rawValue: try reader.readShortString()),
-                let pattern = String(validating: try reader.readLongBytes(), as: UTF8.self)
-            else { throw .malformed }
-            let priority = Int64(bitPattern: try reader.readUInt64())
-            let policy = Policy(
-                name: name, pattern: pattern, appliesTo: target, priority: priority,
-                definition: try reader.readTable())
+            let policy = try readPolicy(named: name, from: &reader)
             return (index, .setPolicy(virtualHost: host, policy))
         case .clearPolicy:
             return (index, .clearPolicy(virtualHost: host, name: try reader.readShortString()))
@@ -132,14 +120,38 @@ enum TopologyRecord {
             return (index, .importing(id, isOver: try reader.readUInt8() != 0))
         case .bind, .unbind:
             let exchange = try reader.readShortString()
-            let isQueue = try reader.readUInt8() == 0
-            let name = try reader.readShortString()
-            let binding = Binding(
-                destination: isQueue ? .queue(name) : .exchange(name), routingKey: Array(try reader.readShortBytes()),
-                arguments: try reader.readTable())
+            let binding = try readBinding(from: &reader)
             return kind == .bind
                 ? (index, .bind(virtualHost: host, exchange: exchange, binding))
                 : (index, .unbind(virtualHost: host, exchange: exchange, binding))
         }
+    }
+
+    private static func readBinding(from reader: inout WireReader) throws(WireError) -> Binding {
+        let isQueue = try reader.readUInt8() == 0
+        let name = try reader.readShortString()
+        return Binding(
+            destination: isQueue ? .queue(name) : .exchange(name), routingKey: Array(try reader.readShortBytes()),
+            arguments: try reader.readTable())
+    }
+
+    private static func readExchangeDefinition(from reader: inout WireReader) throws(WireError) -> ExchangeDefinition {
+        guard let kind = ExchangeKind(rawValue: try reader.readShortString()) else { throw .malformed }
+        let isDurable = try reader.readUInt8() != 0
+        let isAutoDelete = try reader.readUInt8() != 0
+        let isInternal = try reader.readUInt8() != 0
+        return ExchangeDefinition(
+            kind: kind, isDurable: isDurable, isAutoDelete: isAutoDelete, isInternal: isInternal,
+            arguments: try reader.readTable())
+    }
+
+    private static func readPolicy(named name: String, from reader: inout WireReader) throws(WireError) -> Policy {
+        guard let target = Policy.Target(rawValue: try reader.readShortString()),
+            let pattern = String(validating: try reader.readLongBytes(), as: UTF8.self)
+        else { throw .malformed }
+        let priority = Int64(bitPattern: try reader.readUInt64())
+        return Policy(
+            name: name, pattern: pattern, appliesTo: target, priority: priority,
+            definition: try reader.readTable())
     }
 }

@@ -17,7 +17,10 @@ struct NameTable<Value> {
     var isEmpty: Bool { byName.isEmpty }
     var count: Int { byName.count }
     /// The values in an unspecified order.
-    var values: some Collection<Value> { byName.values }  // order-free: callers sort
+    var values: some Collection<Value> {
+        // order-free: callers sort the values if the order matters.
+        byName.values
+    }
     var sortedNames: [String] { byName.keys.sorted().map(\.wrappedValue) }
     /// The values, sorted by name.
     var sortedValues: [Value] { byName.sorted { $0.key < $1.key }.map(\.value) }

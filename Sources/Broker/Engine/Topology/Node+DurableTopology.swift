@@ -23,7 +23,9 @@ extension Node {
         case .bind(let name, let exchange, let binding):
             return isDurable(binding, of: exchange, in: name) && host(name)?.exchanges[exchange]?.has(binding) == false
         case .unbind(let name, let exchange, let binding): return isDurable(binding, of: exchange, in: name)
-        case .setPolicy(let name, let policy): return host(name).map { $0.policies[policy.name] != policy } ?? false
+        case .setPolicy(let name, let policy):
+            guard let host = host(name) else { return false }
+            return host.policies[policy.name] != policy
         case .clearPolicy(let name, let policy): return host(name)?.policies[policy] != nil
         case .setSetting, .clearSetting: return true
         case .importing: return false
@@ -35,28 +37,33 @@ extension Node {
         var changes = settingChanges(of: nil)
         if topology.virtualHosts["/"] == nil { changes.append((topology.index, .deleteVirtualHost(name: "/"))) }
         for host in topology.sortedVirtualHosts {
-            changes.append((topology.index, .declareVirtualHost(name: host.name)))
-            changes += settingChanges(of: host)
-            for policy in host.policies.sorted {
-                changes.append((topology.index, .setPolicy(virtualHost: host.name, policy)))
-            }
-            let exchanges = host.sortedExchanges.filter { $0.settings.isDurable && !$0.isSystem }
-            for exchange in exchanges {
+            changes += changesToRecreateDurableObjects(of: host)
+        }
+        return changes
+    }
+
+    /// The changes that recreate a vhost with its settings, policies and durable objects.
+    private func changesToRecreateDurableObjects(of host: VirtualHost) -> [IndexedChange] {
+        var changes: [IndexedChange] = []
+        changes.append((topology.index, .declareVirtualHost(name: host.name)))
+        changes += settingChanges(of: host)
+        for policy in host.policies.sorted {
+            changes.append((topology.index, .setPolicy(virtualHost: host.name, policy)))
+        }
+        let exchanges = host.sortedExchanges.filter { $0.settings.isDurable && !$0.isSystem }
+        for exchange in exchanges {
+            let declaration = TopologyChange.declareExchange(
+                virtualHost: host.name, name: exchange.name, settings: exchange.settings)
+            changes.append((topology.index, declaration))
+        }
+        for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) where queue.isDurable {
+            changes.append(
+                (queue.id, .declareQueue(virtualHost: host.name, name: queue.name, settings: queue.settings)))
+        }
+        for exchange in host.sortedExchanges where exchange.settings.isDurable {
+            for binding in exchange.bindings where isDurable(binding.destination, in: host) {
                 changes.append(
-                    (
-                        topology.index,
-                        .declareExchange(virtualHost: host.name, name: exchange.name, settings: exchange.settings)
-                    ))
-            }
-            for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) where queue.isDurable {
-                changes.append(
-                    (queue.id, .declareQueue(virtualHost: host.name, name: queue.name, settings: queue.settings)))
-            }
-            for exchange in host.sortedExchanges where exchange.settings.isDurable {
-                for binding in exchange.bindings where isDurable(binding.destination, in: host) {
-                    changes.append(
-                        (topology.index, .bind(virtualHost: host.name, exchange: exchange.name, binding)))
-                }
+                    (topology.index, .bind(virtualHost: host.name, exchange: exchange.name, binding)))
             }
         }
         return changes

@@ -25,12 +25,7 @@ extension Node {
             case .unbind(let host, let exchange, let binding):
                 return try unbind(in: virtualHost(host), exchange, binding)
             case .setPolicy(let host, let policy):
-                try virtualHost(host).policies.reportDoubt = { [configuration] exchange, cause in
-                    let object = "exchange '\(exchange)' in vhost '\(host)'"
-                    configuration.report(.policyInDoubt(object, cause: cause), configuration.name)
-                }
-                if try virtualHost(host).policies.set(policy) { policyRollout.restart(in: self) }
-                return .done
+                return try setPolicy(policy, in: host)
             case .clearPolicy(let host, let name):
                 // Clearing a missing policy succeeds: the endpoint has checked before that it exists.
                 if try virtualHost(host).policies.clear(name) { policyRollout.restart(in: self) }
@@ -44,6 +39,15 @@ extension Node {
         } catch {
             return .failed(error)
         }
+    }
+
+    private func setPolicy(_ policy: Policy, in host: String) throws(ProtocolException) -> NodeAnswer {
+        try virtualHost(host).policies.reportDoubt = { [configuration] exchange, cause in
+            let object = "exchange '\(exchange)' in vhost '\(host)'"
+            configuration.report(.policyInDoubt(object, cause: cause), configuration.name)
+        }
+        if try virtualHost(host).policies.set(policy) { policyRollout.restart(in: self) }
+        return .done
     }
 
     func virtualHost(_ name: String) throws(ProtocolException) -> VirtualHost {
@@ -61,6 +65,11 @@ extension Node {
             connection.fail(ProtocolException(.connectionForced, "vhost '\(host.name)' is deleted"))
             noteDirty(connection)
         }
+        deleteQueuesInSlices(of: host)
+        return .done
+    }
+
+    private func deleteQueuesInSlices(of host: VirtualHost) {
         var names = host.queuesByName.sortedNames
         later(
             .control { node in
@@ -72,7 +81,6 @@ extension Node {
                 }
                 return false
             })
-        return .done
     }
 
     private func declareExchange(

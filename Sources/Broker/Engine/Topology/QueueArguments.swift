@@ -44,6 +44,15 @@ enum QueueArguments {
         _ = try DeadLetterTarget(definition.arguments, queue: queue, virtualHost: virtualHost)
         try checkType(reader)
         _ = try QueueLimits(definition.arguments, queue: queue, virtualHost: virtualHost)
+        try checkSimpleValues(reader)
+        if isQuorum { try QuorumSettings.check(reader) }
+        try ArgumentReader(definition.arguments, queue: queue, virtualHost: virtualHost).refuse(
+            foreignNames, isQuorum: isQuorum)
+        if isQuorum { try QuorumSettings.check(definition, queue: queue, virtualHost: virtualHost) }
+    }
+
+    /// Checks the arguments that are a single number, word or flag and have no parser of their own.
+    private static func checkSimpleValues(_ reader: ArgumentReader) throws(ProtocolException) {
         for name in inMemory { _ = try reader.count(name) }
         if let highest = try reader.count(maxPriority), highest > UInt8.max {
             throw reader.invalid(maxPriority, "{max_value_exceeded,\(highest)}")
@@ -55,10 +64,6 @@ enum QueueArguments {
             throw reader.invalid(version, "\"unsupported queue version '\(number)'\"")
         }
         _ = try reader.boolean(singleActiveConsumer)
-        if isQuorum { try QuorumSettings.check(reader) }
-        try ArgumentReader(definition.arguments, queue: queue, virtualHost: virtualHost).refuse(
-            foreignNames, isQuorum: isQuorum)
-        if isQuorum { try QuorumSettings.check(definition, queue: queue, virtualHost: virtualHost) }
     }
 
     private static func checkType(_ reader: ArgumentReader) throws(ProtocolException) {

@@ -129,12 +129,7 @@ struct Router {
             return cachedRoute
         }
         guard let source = virtualHost.exchanges[String(decoding: exchange, as: UTF8.self)] else { return nil }
-        if version != node.topology.version {
-            version = node.topology.version
-            // Drop the stale routes if they refer to many queues, because they retain queues that may have been
-            // deleted.
-            if referenceCount > Self.slots { emptyCache() }
-        }
+        adopt(version: node.topology.version)
         // A cached route serves many messages, so it is computed without any message's headers.
         let (queues, usedHeaders) = virtualHost.route(from: source, routingKey, headers: { nil })
         let replyAddress = queues.isEmpty ? ReplyAddress(key: routingKey, of: source) : nil
@@ -144,6 +139,16 @@ struct Router {
         recentRoutes[slot | 1] = recentRoutes[slot]
         recentRoutes[slot] = route
         return route
+    }
+
+    /// Notes the topology's current version, which makes the routes of earlier versions stale.
+    private mutating func adopt(version newVersion: UInt64) {
+        if version != newVersion {
+            version = newVersion
+            // Drop the stale routes if they refer to many queues, because they retain queues that may have been
+            // deleted.
+            if referenceCount > Self.slots { emptyCache() }
+        }
     }
 
     private mutating func emptyCache() {

@@ -64,7 +64,8 @@ struct Topology {
     }
 
     private mutating func updateTracing() {
-        isTracing = virtualHosts.values.contains(where: \.isTracing)  // order-free: whether there is any
+        // order-free: this only checks whether any element matches.
+        isTracing = virtualHosts.values.contains(where: \.isTracing)
     }
 
     // MARK: Settings
@@ -88,7 +89,8 @@ struct Topology {
     /// Clears the limits and permissions of a user who is being added or deleted.
     mutating func clearLimitsAndPermissions(of user: String) {
         settings.clear(Setting.ID(.userLimit, name: user))
-        for host in virtualHosts.values {  // order-free: each by itself
+        // order-free: each element is handled independently of the others.
+        for host in virtualHosts.values {
             for kind in [Setting.Kind.permission, .topicPermission] {
                 host.settings.clear(Setting.ID(kind, vhost: host.name, name: user))
             }

@@ -42,7 +42,8 @@ final class VirtualHost {
     /// How many message copies the vhost's exchanges have routed to queues, including exchanges that have since been
     /// deleted.
     var routed: UInt64 {
-        exchanges.values.reduce(routedByDeleted) { $0 &+ $1.counters.publishOut }  // order-free: a sum
+        // order-free: a sum is the same in any order.
+        exchanges.values.reduce(routedByDeleted) { $0 &+ $1.counters.publishOut }
     }
     private var routedByDeleted: UInt64 = 0
 
@@ -84,12 +85,17 @@ final class VirtualHost {
             exchanges[exchange.name] = nil
             routedByDeleted &+= exchange.counters.publishOut
             if exchange.settings.isDurable { deletedExchanges.append(exchange.name) }
-            var seen: Set<Destination> = []
-            for binding in exchange.bindings where seen.insert(binding.destination).inserted {
-                incoming[binding.destination]?.removeAll { $0.source === exchange }
-                if incoming[binding.destination]?.isEmpty == true { incoming[binding.destination] = nil }
-            }
+            forgetBindings(from: exchange)
             pending += unbindAll(from: .exchange(exchange.name))
+        }
+    }
+
+    /// Removes the bindings of a deleted exchange from `incoming`.
+    private func forgetBindings(from exchange: Exchange) {
+        var seen: Set<Destination> = []
+        for binding in exchange.bindings where seen.insert(binding.destination).inserted {
+            incoming[binding.destination]?.removeAll { $0.source === exchange }
+            if incoming[binding.destination]?.isEmpty == true { incoming[binding.destination] = nil }
         }
     }
 

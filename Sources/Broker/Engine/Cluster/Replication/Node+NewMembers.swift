@@ -12,6 +12,8 @@ extension Node {
     /// The lowest incarnation that a replacement for a lost member may have during this run of the node. Each run has
     /// its own range. The ranges cannot collide with members that an operator adds, whose incarnation is a log index
     /// and therefore far lower.
+    ///
+    /// Bit 62 is always set, and the shift by 8 bits leaves each run a range of 256 incarnations.
     var newIncarnations: UInt64 { 1 << 62 | incarnation << 8 }
 
     /// The replica on this node that a message is addressed to, which is started now if necessary; nil if there is
@@ -21,9 +23,18 @@ extension Node {
         let replica = replicas[message.group]
         if let replica, replica.group.member == message.to, !replica.isLost { return replica }
         if let replica, !mayBegin(message.to, after: replica) {
-            refuse(message, replica)
+            replyMemberLost(to: message, replica)
             return nil
         }
+        beginMemberIfNeeded(for: message, replacing: replica)
+        guard let currentReplica = replicas[message.group], currentReplica.group.member == message.to else {
+            return nil
+        }
+        return currentReplica
+    }
+
+    /// Starts the member that a message is addressed to, if it replaces an earlier member or was added to the group.
+    private func beginMemberIfNeeded(for message: RaftMessage, replacing replica: RaftReplica?) {
         if message.group == RaftRecord.metadata {
             if replica?.isLost == true { cluster?.metadata.begin(as: message.to) }
         } else if !storedGroups.isHeld, let queue = quorum.queue(QuorumMember.queue(of: message.group)) {
@@ -33,10 +44,6 @@ extension Node {
             let wasAddedLater = message.to.incarnation > 0
             if replacesMember || wasAddedLater { begin(queue, as: message.to) }
         }
-        guard let currentReplica = replicas[message.group], currentReplica.group.member == message.to else {
-            return nil
-        }
-        return currentReplica
     }
 
     /// Whether a new member may replace the present one. A lost member is replaced only by an incarnation that the node
@@ -49,7 +56,7 @@ extension Node {
     }
 
     /// Tells the sender that the member it wrote to is gone, and which incarnation a new member must have.
-    private func refuse(_ message: RaftMessage, _ replica: RaftReplica) {
+    private func replyMemberLost(to message: RaftMessage, _ replica: RaftReplica) {
         let currentIncarnation = replica.group.member.incarnation
         let wantedIncarnation = replica.isLost ? max(newIncarnations, currentIncarnation + 1) : currentIncarnation
         guard message.to.incarnation < wantedIncarnation else { return }

@@ -199,7 +199,10 @@ struct StoredGroup {
     }
 
     /// Whether the member was added to a group that was already running.
-    var isNewcomer: Bool { namedMember.map { $0.incarnation > 0 } ?? false }
+    var isNewcomer: Bool {
+        guard let namedMember else { return false }
+        return namedMember.incarnation > 0
+    }
 
     /// Whether the journal has no records of the group.
     var isEmpty: Bool {
@@ -218,6 +221,14 @@ struct StoredGroup {
             areOthersLost = false
             return true
         }
+        guard applyFlaggedFields(flags, from: &reader) else { return false }
+        truncateLog(from: first)
+        if segments.last?.segment != segment { segments.append((segment, first)) }
+        return appendEntries(from: &reader)
+    }
+
+    /// Applies the flags of a `raftWrite`, and reads the fields that they announce; false if those are malformed.
+    private mutating func applyFlaggedFields(_ flags: RaftRecord.WriteFlags, from reader: inout ByteReader) -> Bool {
         let isLong = flags.contains(.longMembers)
         if flags.contains(.anew) {
             // Discard the earlier records. Keep `areOthersLost`, which is about the other groups.
@@ -235,13 +246,20 @@ struct StoredGroup {
             guard let term = reader.uint64(), let member = reader.member(isLong: isLong) else { return false }
             hardState = HardState(term: term, vote: flags.contains(.vote) ? member : nil)
         }
-        // Remove the entries that this write replaces. Search from the end, because the log may be very long and
-        // usually nothing is removed.
+        return true
+    }
+
+    /// Removes the entries from index `first` on, which a new write replaces.
+    private mutating func truncateLog(from first: UInt64) {
+        // Search from the end, because the log may be very long and usually nothing is removed.
         let keptEntryCount = entries.lastIndex { $0.index < first }.map { $0 + 1 } ?? 0
         entries.removeLast(entries.count - keptEntryCount)
         let keptSegmentCount = segments.lastIndex { $0.first < first }.map { $0 + 1 } ?? 0
         segments.removeLast(segments.count - keptSegmentCount)
-        if segments.last?.segment != segment { segments.append((segment, first)) }
+    }
+
+    /// Reads the entries at the end of a `raftWrite`; false if they are malformed.
+    private mutating func appendEntries(from reader: inout ByteReader) -> Bool {
         while reader.remaining > 0 {
             guard let index = reader.uint64(), let term = reader.uint64(), let kind = reader.uint8(),
                 let kind = RaftEntry.Kind(rawValue: kind), let size = reader.uint32(),

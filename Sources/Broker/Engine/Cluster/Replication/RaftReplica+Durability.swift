@@ -89,13 +89,7 @@ extension RaftReplica {
             return self.floor = floor
         }
         let appliedIndex = group.appliedIndex
-        node.store.appendRecords { journal in
-            let endIndex = max(group.lastPosition.index, appliedIndex) + 1
-            let unappliedEntries = (appliedIndex + 1..<endIndex).compactMap { group.entry(at: $0) }
-            RaftRecord.append(
-                group: group.id, of: group.member.incarnation > 0 ? group.member : nil, othersLostFlag,
-                hardState: group.hardState, firstIndex: appliedIndex + 1, unappliedEntries, to: &journal)
-        }
+        journalHardStateAndEntries(after: appliedIndex)
         // If nothing has been applied yet, the record above is the whole state.
         guard appliedIndex > 0, let term = group.term(at: appliedIndex), let machine else { return self.floor = floor }
         writing = SnapshotWriting(
@@ -108,6 +102,17 @@ extension RaftReplica {
         continueSnapshot()
         // An idle group has no alarm, so nothing else would ask for the next slice.
         if writing != nil { wake() }
+    }
+
+    /// Writes the hard state again, together with the entries that have not been applied yet.
+    private func journalHardStateAndEntries(after appliedIndex: UInt64) {
+        node.store.appendRecords { journal in
+            let endIndex = max(group.lastPosition.index, appliedIndex) + 1
+            let unappliedEntries = (appliedIndex + 1..<endIndex).compactMap { group.entry(at: $0) }
+            RaftRecord.append(
+                group: group.id, of: group.member.incarnation > 0 ? group.member : nil, othersLostFlag,
+                hardState: group.hardState, firstIndex: appliedIndex + 1, unappliedEntries, to: &journal)
+        }
     }
 
     /// Writes the next slice of a snapshot, unless too much of the snapshot is waiting for the disk. Other queues may
@@ -127,6 +132,11 @@ extension RaftReplica {
         }
         progress.end = node.store.journal.appended
         guard isWhole else { return writing = progress }
+        finishSnapshot(progress)
+    }
+
+    /// Resumes applying entries after the last slice of a snapshot, and waits for the snapshot to become durable.
+    private func finishSnapshot(_ progress: SnapshotWriting) {
         machine?.snapshotWritten(progress.bytes)
         group.setApplyingHeld(false)
         floor = progress.floor
@@ -136,7 +146,7 @@ extension RaftReplica {
     }
 
     /// Abandons the snapshot that is being written, because a newer one has arrived.
-    private func endWriting() {
+    private func abandonOwnSnapshot() {
         writing = nil
         group.setApplyingHeld(false)
     }
@@ -144,7 +154,7 @@ extension RaftReplica {
     // MARK: Sending
 
     func supply(_ request: SnapshotRead) {
-        // order-free: an array
+        // order-free: `snapshots` is an array.
         guard let snapshot = snapshots.first(where: { $0.index == request.index }),
             let start = Int(exactly: request.offset), start <= snapshot.bytes.count
         else { return }
@@ -160,7 +170,7 @@ extension RaftReplica {
         if piece.offset == 0 { arriving.removeAll(keepingCapacity: true) }
         arriving += piece.payload.bytes
         guard piece.isLast else { return }
-        endWriting()
+        abandonOwnSnapshot()
         node.store.appendRecords {
             var journaled = 0
             RaftRecord.append(

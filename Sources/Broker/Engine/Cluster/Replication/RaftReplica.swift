@@ -54,9 +54,10 @@ final class RaftReplica {
     private(set) weak var machine: (any ReplicatedMachine)?
     var group: RaftGroup
     var output = RaftOutput()
-    /// The buffer that `carryOut` swaps with `output`, so that both allocations are reused.
+    /// The buffer that `carryOutOutput` swaps with `output`, so that both allocations are reused.
     private var spareOutput = RaftOutput()
-    /// Whether `carryOut` is running. No snapshot may start meanwhile, because the machine is between two log indexes.
+    /// Whether `carryOutOutput` is running. No snapshot may start meanwhile, because the machine is between two log
+    /// indexes.
     private(set) var isCarryingOut = false
     /// The ticket (a write's sequence number) of the last write that the journal has synced, and the last such ticket
     /// that was reported to the group.
@@ -113,7 +114,7 @@ final class RaftReplica {
 
     /// Memory of its snapshots, in bytes.
     var residentBytes: Int {
-        // order-free: a sum
+        // order-free: a sum is the same in any order.
         snapshots.reduce(writing?.bytes.count ?? 0) { $0 + $1.bytes.count }
     }
 
@@ -237,14 +238,14 @@ final class RaftReplica {
             machine.prepareFlush()
             group.flush(now: now, into: &output)
             guard !output.isEmpty else { break }
-            carryOut(for: machine)
+            carryOutOutput(for: machine)
             guard !hasEnded, !isLost else { return }
         }
         if writing != nil { continueSnapshot() } else if machine.isLogTooLong(group) { writeSnapshot() }
     }
 
     /// Carries out the group's output, in the order that `RaftOutput` asks for.
-    private func carryOut(for machine: any ReplicatedMachine) {
+    private func carryOutOutput(for machine: any ReplicatedMachine) {
         isCarryingOut = true
         defer { isCarryingOut = false }
         // The calls below may produce new output, so work on the swapped-out buffer while `output` collects that.
@@ -257,6 +258,11 @@ final class RaftReplica {
             for entry in spareOutput.entries(of: apply) { machine.apply(entry) }
         }
         if !spareOutput.applies.isEmpty { machine.applied() }
+        reportNotices(to: machine)
+        spareOutput.removeAll()
+    }
+
+    private func reportNotices(to machine: any ReplicatedMachine) {
         for notice in spareOutput.notices {
             switch notice.kind {
             case .leader: machine.leaderChanged()
@@ -265,6 +271,5 @@ final class RaftReplica {
             case .transferAborted: break
             }
         }
-        spareOutput.removeAll()
     }
 }

@@ -81,12 +81,7 @@ final class Replicas {
 
     /// Advances the replicas that have work to do or whose deadline has passed.
     func advance(now: UInt64) {
-        while let alarm = alarms.min, alarm.deadline <= now {
-            _ = alarms.popMin()
-            guard let replica = byGroup[alarm.group], replica.alarms.last == alarm.deadline else { continue }
-            replica.alarms.removeLast()
-            wake(replica)
-        }
+        wakeReplicasWithDueAlarms(now: now)
         guard !awake.isEmpty else { return }
         let dueReplicas = awake
         awake.removeAll(keepingCapacity: true)
@@ -95,6 +90,15 @@ final class Replicas {
             guard !replica.hasEnded, !replica.isLost else { continue }
             replica.advance()
             setAlarm(for: replica)
+        }
+    }
+
+    private func wakeReplicasWithDueAlarms(now: UInt64) {
+        while let alarm = alarms.min, alarm.deadline <= now {
+            _ = alarms.popMin()
+            guard let replica = byGroup[alarm.group], replica.alarms.last == alarm.deadline else { continue }
+            replica.alarms.removeLast()
+            wake(replica)
         }
     }
 

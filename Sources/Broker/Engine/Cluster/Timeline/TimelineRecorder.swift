@@ -76,15 +76,19 @@ package final class TimelineRecorder {
                 watches[place].confirms.add(1, at: node.now)
                 continue
             }
-            let position = node.store.journal.appended
-            // Publishes of one batch are confirmed together.
-            if let lastIndex = waiting.indices.last, waiting[lastIndex].watch == place,
-                waiting[lastIndex].position >= position
-            {
-                waiting[lastIndex].count += 1
-            } else {
-                waiting.append(Waiting(position: position, watch: place, count: 1))
-            }
+            addWaitingPublish(watch: place, until: node.store.journal.appended)
+        }
+    }
+
+    /// Notes a publish to a watched queue that is confirmed once the journal is durable up to `position`.
+    private func addWaitingPublish(watch place: Int, until position: JournalPosition) {
+        // Publishes of one batch are confirmed together.
+        if let lastIndex = waiting.indices.last, waiting[lastIndex].watch == place,
+            waiting[lastIndex].position >= position
+        {
+            waiting[lastIndex].count += 1
+        } else {
+            waiting.append(Waiting(position: position, watch: place, count: 1))
         }
     }
 
@@ -112,14 +116,15 @@ package final class TimelineRecorder {
         if let name {
             guard leader?.name != name || leader?.term != term else { return }
             leader = (name, term)
-            if isSelf { note(.leaderElected, name, term, now) }
+            if isSelf { recordMetadataEvent(.leaderElected, name, term, now) }
         } else if let lostLeader = leader {
             leader = nil
-            note(.leaderLost, lostLeader.name, lostLeader.term, now)
+            recordMetadataEvent(.leaderLost, lostLeader.name, lostLeader.term, now)
         }
     }
 
-    private func note(_ kind: ClusterTimeline.Event.Kind, _ node: String, _ term: UInt64, _ now: Instant) {
+    private func recordMetadataEvent(_ kind: ClusterTimeline.Event.Kind, _ node: String, _ term: UInt64, _ now: Instant)
+    {
         note(
             ClusterTimeline.Event(
                 at: now.milliseconds, kind: kind, node: node, term: Int(clamping: term),

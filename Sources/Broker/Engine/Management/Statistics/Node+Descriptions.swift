@@ -45,7 +45,8 @@ extension Node {
         let clients = clientConnections
         overview.objectTotals = ObjectTotals(
             connections: clients.count, channels: clients.reduce(0) { $0 + $1.channels.count },
-            exchanges: topology.virtualHosts.values.reduce(0) { $0 + $1.exchanges.count },  // order-free: a sum
+            // order-free: a sum is the same in any order.
+            exchanges: topology.virtualHosts.values.reduce(0) { $0 + $1.exchanges.count },
             queues: sums.queues, consumers: sums.consumers)
         overview.messageStats = statistics.samples.stats(clientCounters, withPublisher: true)
         return overview

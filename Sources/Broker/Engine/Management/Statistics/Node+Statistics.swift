@@ -35,15 +35,28 @@ extension Node {
         let counters = clientCounters
         let activity = activity
         if statistics.sample(counters, activity: activity, at: now) { watchStatistics() }
+        sampleConnectionsAndChannels()
+        sampleExchanges()
+        sampleQueues()
+    }
+
+    private func sampleConnectionsAndChannels() {
         for connection in sortedConnections {
             connection.samples.record(connection.byteCounts, at: now)
             for channel in connection.sortedChannels { channel.samples.record(channel.counters, at: now) }
         }
+    }
+
+    private func sampleExchanges() {
         for host in topology.sortedVirtualHosts {
-            for exchange in host.exchanges.values {  // order-free: each by itself
+            // order-free: each element is handled independently of the others.
+            for exchange in host.exchanges.values {
                 exchange.samples.record(exchange.counters, at: now)
             }
         }
+    }
+
+    private func sampleQueues() {
         visitQueues(
             { [now, quorum] queue in
                 let member = quorum.member(queue.id)

@@ -14,7 +14,8 @@ final class TopicTrie {
         @exclusivity(unchecked) var children: [Int: Branch] = [:]
         /// Bindings whose pattern ends here, ascending.
         @exclusivity(unchecked) var numbers: [UInt64] = []
-        /// The value of `searches` when `state(of:)` last visited this branch, so that one search never adds it twice.
+        /// The value of `searches` when `addingHashBranches` last visited this branch, so that one search never
+        /// adds it twice.
         @exclusivity(unchecked) var lastSearch = 0
 
         init(id: Int, takesAll: Bool = false) {
@@ -106,15 +107,20 @@ final class TopicTrie {
             path.append((branch, wordNumber))
             branch = next
         }
-        for word in Self.words(pattern) {
-            guard let usage = words[word] else { continue }
-            words[word] = usage.count > 1 ? (usage.number, usage.count - 1) : nil
-        }
+        releaseWords(of: pattern)
         branch.numbers.remove(ascending: number)
         // Prune the branches that no pattern needs any more, from the leaf upwards.
         while branch.isUnused, let (parent, word) = path.popLast() {
             parent[word] = nil
             branch = parent
+        }
+    }
+
+    /// Counts one use less for each literal word of a pattern, and forgets the words that no pattern uses any more.
+    private func releaseWords(of pattern: [UInt8]) {
+        for word in Self.words(pattern) {
+            guard let usage = words[word] else { continue }
+            words[word] = usage.count > 1 ? (usage.number, usage.count - 1) : nil
         }
     }
 
@@ -146,7 +152,8 @@ final class TopicTrie {
         // `start` is nil.
         guard !states.isEmpty else { return }
         // Break the reference cycles between states.
-        for state in states.values { state.next = [:] }  // order-free: each by itself
+        // order-free: each element is handled independently of the others.
+        for state in states.values { state.next = [:] }
         states.removeAll()
         start = nil
         cachedBranchCount = 0
@@ -154,17 +161,7 @@ final class TopicTrie {
 
     /// The state for these branches plus the `#` branches directly below them, because `#` also matches zero words.
     private func state(of branches: [Branch]) -> State {
-        var reachedBranches: [Branch] = []
-        reachedBranches.reserveCapacity(2 * branches.count)
-        searches += 1
-        for branch in branches {
-            var next: Branch? = branch
-            while let branch = next, branch.lastSearch != searches {
-                branch.lastSearch = searches
-                reachedBranches.append(branch)
-                next = branch.anyWords
-            }
-        }
+        let reachedBranches = addingHashBranches(to: branches)
         var ids = reachedBranches.map(\.id)
         ids.sort()
         if let cachedState = states[ids] { return cachedState }
@@ -176,6 +173,22 @@ final class TopicTrie {
         let state = State(reachedBranches)
         states[ids] = state
         return state
+    }
+
+    /// These branches and the `#` branches directly below them, each once.
+    private func addingHashBranches(to branches: [Branch]) -> [Branch] {
+        var reachedBranches: [Branch] = []
+        reachedBranches.reserveCapacity(2 * branches.count)
+        searches += 1
+        for branch in branches {
+            var next: Branch? = branch
+            while let branch = next, branch.lastSearch != searches {
+                branch.lastSearch = searches
+                reachedBranches.append(branch)
+                next = branch.anyWords
+            }
+        }
+        return reachedBranches
     }
 
     /// The branches that one more word leads to. A `#` branch stays in the result, because it can match any number of
