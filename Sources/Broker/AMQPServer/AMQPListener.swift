@@ -96,16 +96,21 @@ package struct AMQPListener {
             .childChannelOption(.writeBufferWaterMark, value: writeWaterMark)
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    let hasSpareDescriptors = try channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(
-                        of: NIOBSDSocket.Handle.self, OpenFiles.hasRoom)
-                    // Throwing here closes the socket.
-                    guard hasSpareDescriptors ?? true else { throw ChannelError.ioOnClosedChannel }
-                    try tls?.encrypt(channel)
-                    try channel.pipeline.syncOperations.addHandler(
-                        ConnectionHandler(driver: driver, isEncrypted: tls != nil))
+                    try setUpConnection(channel, tls: tls, driver: driver)
                 }
             }
             .bind(host: host, port: port)
+    }
+
+    /// Adds the handlers of an accepted connection, or throws if the process is short of file descriptors.
+    private static func setUpConnection(_ channel: any NIOCore.Channel, tls: ServerTLS?, driver: NodeDriver) throws {
+        let hasSpareDescriptors = try channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(
+            of: NIOBSDSocket.Handle.self, OpenFiles.hasRoom)
+        // Throwing here closes the socket.
+        guard hasSpareDescriptors ?? true else { throw ChannelError.ioOnClosedChannel }
+        try tls?.encrypt(channel)
+        try channel.pipeline.syncOperations.addHandler(
+            ConnectionHandler(driver: driver, isEncrypted: tls != nil))
     }
 
     /// The listener as the management API reports it.

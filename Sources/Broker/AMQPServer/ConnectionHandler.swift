@@ -108,13 +108,13 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
         if !isPausing, let connection,
             pacing.shouldPause(afterReading: connection.takePublishesInRow(), at: driver.now.nanoseconds)
         {
-            pause(context)
+            pauseReading(context)
         }
         driver.tick()
     }
 
     /// Leaves the socket unread for a moment; see `ReadPacing`.
-    private func pause(_ context: ChannelHandlerContext) {
+    private func pauseReading(_ context: ChannelHandlerContext) {
         isPausing = true
         setReading(false, context)
         context.eventLoop.assumeIsolated().scheduleTask(in: .nanoseconds(Int64(ReadPacing.pauseNanoseconds))) {
@@ -150,13 +150,17 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
         guard let context, !isClosing else { return }
         if connection.isFinished { return finish(connection, context) }
         if context.channel.isWritable { sendAll(connection, context) }
+        let clientKeepsUp = outboundByteCount(of: connection) < Self.maxUnreadBytes
+        setReading(connection.wantsReading && !isPausing && clientKeepsUp, context)
+    }
+
+    private func outboundByteCount(of connection: Connection) -> Int {
         var outboundBytes = 0
         connection.withOutbound {
             outboundBytes = $0.count
             return false  // The bytes were only counted, so the connection keeps them.
         }
-        let clientKeepsUp = outboundBytes < Self.maxUnreadBytes
-        setReading(connection.wantsReading && !isPausing && clientKeepsUp, context)
+        return outboundBytes
     }
 
     /// Sends the last bytes of a finished connection and closes the socket, unless the connection waits for the client
@@ -203,8 +207,12 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
             // Fails only on a channel that is closed already.
             try? context.channel.syncOptions?.setOption(.autoRead, value: shouldRead)
         }
-        // If reading resumes, parse the bytes left over from the pause, because no new read may come to trigger that.
-        guard shouldRead, hasBytesLeftByPause else { return }
+        if shouldRead { scheduleParsingAfterPause(context) }
+    }
+
+    /// Parses the bytes left over from a pause in reading, because no new read may come to trigger that.
+    private func scheduleParsingAfterPause(_ context: ChannelHandlerContext) {
+        guard hasBytesLeftByPause else { return }
         hasBytesLeftByPause = false
         guard unparsed != nil else { return }
         let handler = NIOLoopBound(self, eventLoop: context.eventLoop)

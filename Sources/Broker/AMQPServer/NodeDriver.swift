@@ -69,21 +69,35 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
             // the wall clock instead, and corrects the number itself if the clock was set back.
             if configuration.cluster == nil { configuration.incarnation = wallClockNanoseconds }
             node = Node(configuration, now: now)
-            summary = try node.recover(salvages: data.salvages) { visit throws(StorageError) in
-                var recovered = try directory.recover(salvages: data.salvages, progress: progress, visit)
-                if isJournalGone { recovered.damage = [.gone] }
-                return recovered
-            }
+            summary = try Self.recover(
+                node, from: directory, salvages: data.salvages, isJournalGone: isJournalGone, progress: progress)
             storage = files
         } else {
             node = Node(configuration, now: now)
         }
+        adopt(node)
+        return summary
+    }
+
+    /// Takes over a new node and schedules its first tick.
+    private func adopt(_ node: Node) {
         node.wake = { [unowned self] in scheduleTick() }
         node.onStorageFailure = { [storageFailure] error in storageFailure.withLockedValue { $0.fail(error) } }
         self.node = node
         // Starting may have appended records to the journal, and a tick is needed to write them.
         scheduleTick()
-        return summary
+    }
+
+    /// Replays the journal of a directory into a new node.
+    private static func recover(
+        _ node: Node, from directory: DataDirectory, salvages: Bool, isJournalGone: Bool,
+        progress: (DataDirectory.Progress) -> Void
+    ) throws -> RecoverySummary? {
+        try node.recover(salvages: salvages) { visit throws(StorageError) in
+            var recovered = try directory.recover(salvages: salvages, progress: progress, visit)
+            if isJournalGone { recovered.damage = [.gone] }
+            return recovered
+        }
     }
 
     /// Waits until the disk fails; nil if the node ends first.
@@ -102,14 +116,18 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
             alarm?.cancel()
         }.get()
         // All writes must be on the disk before the directory is released.
+        await waitUntilWritten()
+        storage?.close()
+        storageFailure.withLockedValue { $0.end() }
+    }
+
+    private func waitUntilWritten() async {
         await withCheckedContinuation { continuation in
             eventLoop.execute { [self] in
                 guard let node else { return continuation.resume() }
                 node.whenWritten { continuation.resume() }
             }
         }
-        storage?.close()
-        storageFailure.withLockedValue { $0.end() }
     }
 
     /// Ends the node as if its process had died: resets its sockets and writes nothing more. Returns its files; closing

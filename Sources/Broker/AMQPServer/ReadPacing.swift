@@ -14,9 +14,9 @@ struct ReadPacing {
     static let minGatheredPublishes: UInt64 = 8
     /// A read of this many publishes is efficient enough without a pause.
     static let fullReadPublishes: UInt64 = 64
-    /// A client is only paused if its `lead` is at least this many times the publishes that arrive during a pause. A
-    /// client that waits for confirms after each batch loses half a pause per batch on average, which this factor
-    /// limits to an eighth of its time.
+    /// A client is only paused if its `lead` is at least this many times the publishes that arrive during a pause.
+    /// For example, if 10 arrive during a pause, the client must have sent 40 without waiting for a reply. This keeps
+    /// the delay small for a client that waits for confirms after each batch.
     static let leadFactor: UInt64 = 4
     /// `lead` is halved each time this interval passes, because the client may have begun to wait for replies.
     static let halfLifeNanoseconds: UInt64 = 250_000_000
@@ -35,12 +35,7 @@ struct ReadPacing {
             wasPaused = false
             return false
         }
-        // Halve the lead once for each half-life that has begun since the last read.
-        let halfLives = now / Self.halfLifeNanoseconds - lastRead / Self.halfLifeNanoseconds
-        lead >>= halfLives
-        // The last pause gathered too few publishes to be worthwhile, so make the next pause less likely.
-        if wasPaused, publishes < Self.minGatheredPublishes { lead -= lead / 4 }
-        lead = max(lead, publishes)
+        updateLead(afterReading: publishes, at: now)
         // How many publishes would arrive during a pause, at the current rate.
         let publishesPerPause = publishes * Self.pauseNanoseconds / max(now - lastRead, 1)
         lastRead = now
@@ -48,5 +43,14 @@ struct ReadPacing {
         // Pause only a client that runs far enough ahead of the broker's replies.
         wasPaused = isWorthPausing && Self.leadFactor * publishesPerPause <= lead
         return wasPaused
+    }
+
+    private mutating func updateLead(afterReading publishes: UInt64, at now: UInt64) {
+        // Halve the lead once for each half-life that has begun since the last read.
+        let halfLives = now / Self.halfLifeNanoseconds - lastRead / Self.halfLifeNanoseconds
+        lead >>= halfLives
+        // The last pause gathered too few publishes to be worthwhile, so make the next pause less likely.
+        if wasPaused, publishes < Self.minGatheredPublishes { lead -= lead / 4 }
+        lead = max(lead, publishes)
     }
 }

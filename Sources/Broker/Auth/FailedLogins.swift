@@ -31,6 +31,16 @@ package struct FailedLogins: Sendable {
     /// Records a failed login and returns how many milliseconds to delay the reply. `now` is in milliseconds, on any
     /// clock.
     package mutating func note(_ name: String, from address: String, at now: UInt64) -> UInt64 {
+        let key = entryKey(for: name, from: address, at: now)
+        var earlierFailures = 0
+        if let entry = entries[key], entry.isRecent(at: now) { earlierFailures = entry.count }
+        entries[key] = Entry(count: earlierFailures + 1, lastFailure: now)
+        let doublings = UInt64(min(earlierFailures, Self.maxDoublings))
+        return min(Self.delayMilliseconds.lowerBound << doublings, Self.delayMilliseconds.upperBound)
+    }
+
+    /// Returns the key under which a failure is counted. If `entries` is full, forgets old failures to make room.
+    private mutating func entryKey(for name: String, from address: String, at now: UInt64) -> Int {
         var hasher = Hasher()
         hasher.combine(name)
         hasher.combine(address)
@@ -39,9 +49,6 @@ package struct FailedLogins: Sendable {
             entries = entries.filter { $0.value.isRecent(at: now) }
             if entries.count >= Self.maxEntries { key = Self.overflowKey }
         }
-        let earlierFailures = entries[key].flatMap { $0.isRecent(at: now) ? $0.count : nil } ?? 0
-        entries[key] = Entry(count: earlierFailures + 1, lastFailure: now)
-        let doublings = UInt64(min(earlierFailures, Self.maxDoublings))
-        return min(Self.delayMilliseconds.lowerBound << doublings, Self.delayMilliseconds.upperBound)
+        return key
     }
 }

@@ -68,7 +68,8 @@ package struct PasswordHash: Hashable, Sendable {
         let hasValidLength = storedBytes.count == saltBytes + digest.count
         // Without a valid hash, the digest is compared with itself, which takes the same time.
         let expectedDigest = hasValidLength ? storedBytes.dropFirst(saltBytes) : digest[...]
-        let differingBits = zip(digest, expectedDigest).reduce(0) { $0 | ($1.0 ^ $1.1) }
+        var differingBits: UInt8 = 0
+        for (byte, expectedByte) in zip(digest, expectedDigest) { differingBits |= byte ^ expectedByte }
         return differingBits == 0 && hasValidLength
     }
 }

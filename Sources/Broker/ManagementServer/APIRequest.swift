@@ -27,17 +27,22 @@ struct APIRequest: Sendable {
     init?(target: String, reason: String? = nil, body: [UInt8] = [], client: APIClient = APIClient()) {
         let parts = target.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
         guard let path = parts.first, path.hasPrefix("/") else { return nil }
-        var segments: [String] = []
-        for part in path.dropFirst().split(separator: "/", omittingEmptySubsequences: false) {
-            guard let decoded = String(part).percentDecoded else { return nil }
-            segments.append(decoded)
-        }
-        // "/api/queues/" is "/api/queues".
-        if segments.last == "" { segments.removeLast() }
+        guard let segments = Self.decodeSegments(of: path) else { return nil }
         let isBelowAPI = segments.first == "api" && segments.count > 1
         guard isBelowAPI || segments.first == "metrics" else { return nil }
+        guard let pairs = Self.decodeQuery(parts.dropFirst().first ?? "") else { return nil }
+        self.path = segments
+        query = Dictionary(pairs, uniquingKeysWith: { _, lastValue in lastValue })
+        queryPairs = pairs
+        self.reason = reason
+        self.body = body
+        self.client = client
+    }
+
+    /// The percent-decoded names and values of a query; nil if the encoding is broken.
+    private static func decodeQuery(_ query: Substring) -> [(name: String, value: String)]? {
         var pairs: [(name: String, value: String)] = []
-        for pair in parts.dropFirst().first?.split(separator: "&") ?? [] {
+        for pair in query.split(separator: "&") {
             let nameAndValue = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             let value = nameAndValue.count > 1 ? String(nameAndValue[1]).replacingPlus : ""
             guard let name = String(nameAndValue[0]).percentDecoded, let value = value.percentDecoded else {
@@ -45,12 +50,19 @@ struct APIRequest: Sendable {
             }
             pairs.append((name, value))
         }
-        self.path = segments
-        query = Dictionary(pairs, uniquingKeysWith: { _, lastValue in lastValue })
-        queryPairs = pairs
-        self.reason = reason
-        self.body = body
-        self.client = client
+        return pairs
+    }
+
+    /// The percent-decoded parts of an absolute path; nil if the encoding is broken.
+    private static func decodeSegments(of path: Substring) -> [String]? {
+        var segments: [String] = []
+        for part in path.dropFirst().split(separator: "/", omittingEmptySubsequences: false) {
+            guard let decoded = String(part).percentDecoded else { return nil }
+            segments.append(decoded)
+        }
+        // "/api/queues/" is "/api/queues".
+        if segments.last == "" { segments.removeLast() }
+        return segments
     }
 
     /// All values of a name in the query.
@@ -76,12 +88,7 @@ struct APIRequest: Sendable {
     /// The body as JSON.
     /// - Throws: A 400 that names an invalid field or an exceeded limit, or else says `not_json`, as RabbitMQ does.
     func json<Value: Decodable>(_ type: Value.Type, maxValues: Int = maxValues) throws(APIFailure) -> Value {
-        // Reject UTF-16 and UTF-32, which the decoder accepts but `JSONExtent` would measure wrongly. They contain zero
-        // bytes, which JSON in UTF-8 never does.
-        guard !body.contains(0) else { throw .bad("not_json") }
-        let extent = JSONExtent(body)
-        guard extent.values <= maxValues else { throw .bad("more than \(maxValues) values") }
-        guard extent.depth <= JSONExtent.maxDepth else { throw .bad("nested more than \(JSONExtent.maxDepth) deep") }
+        try checkBodyExtent(maxValues: maxValues)
         do {
             // An empty body means no settings.
             return try JSONDecoder().decode(type, from: Data(body.isEmpty ? Array("{}".utf8) : body))
@@ -94,6 +101,16 @@ struct APIRequest: Sendable {
         } catch {
             throw .bad("not_json")
         }
+    }
+
+    /// Throws if the body has too many values or is nested too deeply to be decoded safely.
+    private func checkBodyExtent(maxValues: Int) throws(APIFailure) {
+        // Reject UTF-16 and UTF-32, which the decoder accepts but `JSONExtent` would measure wrongly. They contain zero
+        // bytes, which JSON in UTF-8 never does.
+        guard !body.contains(0) else { throw .bad("not_json") }
+        let extent = JSONExtent(body)
+        guard extent.values <= maxValues else { throw .bad("more than \(maxValues) values") }
+        guard extent.depth <= JSONExtent.maxDepth else { throw .bad("nested more than \(JSONExtent.maxDepth) deep") }
     }
 }
 

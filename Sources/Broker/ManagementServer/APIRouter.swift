@@ -20,16 +20,22 @@ struct APIRouter: Sendable {
                 let route = routes.first { $0.method == routeMethod }
                 router.on(RouterPath(path), method: method) { _, context -> Response in
                     guard let route else { return Self.allowedMethodsReply(routes.map(\.method), for: method).response }
-                    var request = context.source.request
-                    for (name, text) in context.parameters {
-                        request.parameters[String(name)] =
-                            String(text.trimmingPrefix(Self.nameMark)).replacingPlus.percentDecoded
-                    }
+                    let request = Self.requestWithParameters(in: context)
                     return try await context.source.api.answer(request, by: route, for: context.account).response
                 }
             }
         }
         responder = router.buildResponder()
+    }
+
+    /// The context's request, with the decoded values of the route's path parameters.
+    private static func requestWithParameters(in context: APIContext) -> APIRequest {
+        var request = context.source.request
+        for (name, text) in context.parameters {
+            request.parameters[String(name)] =
+                String(text.trimmingPrefix(Self.nameMark)).replacingPlus.percentDecoded
+        }
+        return request
     }
 
     /// - Throws: 404 for an unknown path, and the errors of the route.

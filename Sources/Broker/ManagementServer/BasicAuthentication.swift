@@ -39,28 +39,40 @@ final class BasicAuthentication: RouterMiddleware {
         guard let authorization else { throw .unauthorized }
         let credentials = Self.credentials(authorization)
         if let (name, password) = credentials, Users.mayLogIn(name, isFromThisMachine: client.isOnThisMachine) {
-            let account: Account?
-            do {
-                account = try await settings.lastInjector.account(of: name, at: endpoint, for: client)
-            } catch {
-                throw APIFailure(error)
-            }
-            let hash = account.flatMap {
-                PasswordHash(base64: $0.user.passwordHash, algorithm: $0.user.hashingAlgorithm ?? "")
-            }
-            if PasswordHash.accepts(hash, password: password), let account {
+            if let account = try await verifiedAccount(of: name, password: password, from: client, at: endpoint) {
                 guard account.has(.management) else { throw .refused("Not management user") }
                 return account
             }
         }
-        let now = UInt64((ContinuousClock.now - begin) / .milliseconds(1))
-        let delay = failures.withLock { $0.note(credentials?.name ?? "", from: client.address, at: now) }
-        settings.loginRefused(credentials?.name ?? "", client.address)
-        // The sleep is cancelled only if the client has gone; no answer is needed then.
-        try? await Task.sleep(for: .milliseconds(delay))
+        await reportAndDelayFailure(of: credentials?.name ?? "", from: client)
         let isRemoteGuest = credentials?.name == Users.guest && !client.isOnThisMachine
         guard isRemoteGuest else { throw .unauthorized }
         throw APIFailure(status: 401, error: "not_authorized", reason: "User can only log in via localhost")
+    }
+
+    /// The account of a user; nil if there is no such user or the password is wrong.
+    private func verifiedAccount(of name: String, password: Data, from client: APIClient, at endpoint: any Authorizing)
+        async throws(APIFailure) -> Account?
+    {
+        let account: Account?
+        do {
+            account = try await settings.lastInjector.account(of: name, at: endpoint, for: client)
+        } catch {
+            throw APIFailure(error)
+        }
+        let hash = account.flatMap {
+            PasswordHash(base64: $0.user.passwordHash, algorithm: $0.user.hashingAlgorithm ?? "")
+        }
+        return PasswordHash.accepts(hash, password: password) ? account : nil
+    }
+
+    /// Reports a refused login, and waits for longer the more often it has failed.
+    private func reportAndDelayFailure(of name: String, from client: APIClient) async {
+        let now = UInt64((ContinuousClock.now - begin) / .milliseconds(1))
+        let delay = failures.withLock { $0.note(name, from: client.address, at: now) }
+        settings.loginRefused(name, client.address)
+        // The sleep is cancelled only if the client has gone; no answer is needed then.
+        try? await Task.sleep(for: .milliseconds(delay))
     }
 
     private static func credentials(_ authorization: String) -> (name: String, password: Data)? {

@@ -95,14 +95,19 @@ final class ConnectionGuard: ChannelDuplexHandler {
             if awaitsClient || wasSilent { context.close(promise: nil) }
             wasSilent = true
         case is ChannelShouldQuiesceEvent:
-            isStopping = true
-            // A client that sends or reads slowly must not hold up the stop.
-            let timer = context.eventLoop.assumeIsolated().scheduleTask(in: Self.stopDelay) {
-                context.close(promise: nil)
-            }
-            context.channel.closeFuture.whenComplete { _ in timer.cancel() }
-            if unansweredRequests <= 0 { closeWhenSent(context, mode: .all, promise: nil) }
+            beginStopping(context)
         default: context.fireUserInboundEventTriggered(event)
         }
+    }
+
+    /// Closes the connection once its requests are answered, or after `stopDelay` at the latest.
+    private func beginStopping(_ context: ChannelHandlerContext) {
+        isStopping = true
+        // A client that sends or reads slowly must not hold up the stop.
+        let timer = context.eventLoop.assumeIsolated().scheduleTask(in: Self.stopDelay) {
+            context.close(promise: nil)
+        }
+        context.channel.closeFuture.whenComplete { _ in timer.cancel() }
+        if unansweredRequests <= 0 { closeWhenSent(context, mode: .all, promise: nil) }
     }
 }

@@ -32,14 +32,7 @@ extension ManagementAPI {
     /// Answers 503 if a certificate in use expires within the requested time. A renewed file counts only after it has
     /// been reloaded.
     func checkCertificates(_ request: APIRequest) async throws -> APIReply {
-        guard let count = Int(try request.parameter("within")) else {
-            throw APIFailure.bad("Invalid expiration value.")
-        }
-        guard let days = Self.daysPerUnit[try request.parameter("unit").lowercased()] else {
-            throw APIFailure.bad("Time unit not recognised. Supported units: days, weeks, months, years.")
-        }
-        let secondsPerDay = 86_400.0
-        let deadline = Date().timeIntervalSince1970 + Double(count) * days * secondsPerDay
+        let deadline = try Self.expiryDeadline(of: request)
         func expiring(_ expiryTimes: [Int]) -> [String] { expiryTimes.filter { Double($0) < deadline }.map(Self.time) }
         guard let tls else { return try .json(CertificateCheck(status: "ok")) }
         let expiry = tls.expiry
@@ -57,6 +50,18 @@ extension ManagementAPI {
             }
         return try .json(
             CertificateCheck(status: "failed", reason: "Certificates expiring", expired: expiringPorts), status: 503)
+    }
+
+    /// The end of the period that the path names, such as "2/weeks", in seconds since 1970.
+    private static func expiryDeadline(of request: APIRequest) throws -> Double {
+        guard let count = Int(try request.parameter("within")) else {
+            throw APIFailure.bad("Invalid expiration value.")
+        }
+        guard let days = Self.daysPerUnit[try request.parameter("unit").lowercased()] else {
+            throw APIFailure.bad("Time unit not recognised. Supported units: days, weeks, months, years.")
+        }
+        let secondsPerDay = 86_400.0
+        return Date().timeIntervalSince1970 + Double(count) * days * secondsPerDay
     }
 
     /// "2030-01-15 1:29:51" in UTC: RabbitMQ writes the hour without a leading zero.

@@ -11,7 +11,7 @@ internal import WarrenManagementModel
 extension ManagementAPI {
     /// The exchange that a path names. The default exchange is called "amq.default" there, because a path cannot
     /// contain its empty name.
-    private func id(_ request: APIRequest) throws -> ObjectID {
+    private func exchangeID(_ request: APIRequest) throws -> ObjectID {
         var id = try request.object()
         if id.name == "amq.default" { id.name = "" }
         return id
@@ -22,7 +22,7 @@ extension ManagementAPI {
     }
 
     func exchange(_ request: APIRequest) async throws -> APIReply {
-        let id = try id(request)
+        let id = try exchangeID(request)
         let exchanges = try await all(endpoint.exchanges, vhost: id.vhost)
         return try .json(exchanges.first { $0.name.exact == id.name.exact }.orNotFound())
     }
@@ -41,7 +41,7 @@ extension ManagementAPI {
     }
 
     func declareExchange(_ request: APIRequest) async throws -> APIReply {
-        let id = try id(request)
+        let id = try exchangeID(request)
         let body = try request.json(ExchangeBody.self)
         try await find(vhost: id.vhost)
         let settings = ExchangeSettings(
@@ -70,7 +70,7 @@ extension ManagementAPI {
     }
 
     func deleteExchange(_ request: APIRequest) async throws -> APIReply {
-        let id = try id(request)
+        let id = try exchangeID(request)
         if id.name.isReserved {
             // Called only to throw 404 if the exchange does not exist.
             _ = try await endpoint.bindings(.toExchange(id))
@@ -82,11 +82,11 @@ extension ManagementAPI {
     }
 
     func bindingsFromExchange(_ request: APIRequest) async throws -> APIReply {
-        try .json(try await endpoint.bindings(.fromExchange(try id(request))).listed)
+        try .json(try await endpoint.bindings(.fromExchange(try exchangeID(request))).listed)
     }
 
     func bindingsToExchange(_ request: APIRequest) async throws -> APIReply {
-        try .json(try await endpoint.bindings(.toExchange(try id(request))).listed)
+        try .json(try await endpoint.bindings(.toExchange(try exchangeID(request))).listed)
     }
 
     private struct MessageBody: Decodable {
@@ -107,18 +107,9 @@ extension ManagementAPI {
     }
 
     func publish(_ request: APIRequest) async throws -> APIReply {
-        let id = try id(request)
+        let id = try exchangeID(request)
         let body = try request.json(MessageBody.self)
-        let payload: [UInt8]
-        switch body.payloadEncoding {
-        case "string":
-            payload = Array(body.payload.utf8)
-        case "base64":
-            guard let data = Data(base64Encoded: body.payload) else { throw APIFailure.bad("payload is not base64") }
-            payload = Array(data)
-        default:
-            throw APIFailure.bad("unsupported_payload_encoding")
-        }
+        let payload = try decodePayload(of: body)
         var properties = body.properties.value
         if properties["headers"] == [] { properties["headers"] = [:] }
         let message = OutgoingMessage(routingKey: body.routingKey, payload: payload, properties: properties)
@@ -135,18 +126,30 @@ extension ManagementAPI {
         return try .json(Routed(routed: routed))
     }
 
+    private func decodePayload(of body: MessageBody) throws -> [UInt8] {
+        switch body.payloadEncoding {
+        case "string":
+            return Array(body.payload.utf8)
+        case "base64":
+            guard let data = Data(base64Encoded: body.payload) else { throw APIFailure.bad("payload is not base64") }
+            return Array(data)
+        default:
+            throw APIFailure.bad("unsupported_payload_encoding")
+        }
+    }
+
     // MARK: Bindings
 
     func bindings(_ request: APIRequest) async throws -> APIReply {
         try .json(try await endpoint.bindings(.all(vhost: try await vhostAsked(request))).listed)
     }
 
-    func bindingsBetween(_ request: APIRequest) async throws -> APIReply { try .json(try await between(request)) }
+    func bindingsBetween(_ request: APIRequest) async throws -> APIReply { try .json(try await findBindings(request)) }
 
-    func binding(_ request: APIRequest) async throws -> APIReply { try .json(try await find(request)) }
+    func binding(_ request: APIRequest) async throws -> APIReply { try .json(try await findBinding(request)) }
 
     func unbind(_ request: APIRequest) async throws -> APIReply {
-        try await endpoint.unbind(try await find(request))
+        try await endpoint.unbind(try await findBinding(request))
         return .done
     }
 
@@ -190,7 +193,7 @@ extension ManagementAPI {
 
     /// The bindings between the source and the destination that the path names. If either does not exist, the list is
     /// empty, because Ansible's module fails on a 404.
-    private func between(_ request: APIRequest) async throws -> [BindingInfo] {
+    private func findBindings(_ request: APIRequest) async throws -> [BindingInfo] {
         let (id, isQueue) = try destination(request)
         var source = try request.parameter("source")
         if source == "amq.default" { source = "" }
@@ -201,7 +204,7 @@ extension ManagementAPI {
 
     /// The binding that the path names by its `properties_key`. That key is percent-encoded itself, and clients encode
     /// it once more or not at all: "a.%252A", "a.%2A" and "a.*" name the same binding.
-    private func find(_ request: APIRequest) async throws -> BindingInfo {
+    private func findBinding(_ request: APIRequest) async throws -> BindingInfo {
         // Compare bytes. Swift treats canonically equivalent strings as equal, but they name different bindings.
         func decoded(_ key: String) -> [[UInt8]?] {
             key.split(separator: "~", omittingEmptySubsequences: false).map { part in
@@ -209,7 +212,7 @@ extension ManagementAPI {
             }
         }
         let key = decoded(try request.parameter("key"))
-        return try await between(request).first { $0.propertiesKey.map(decoded) == key }.orNotFound()
+        return try await findBindings(request).first { $0.propertiesKey.map(decoded) == key }.orNotFound()
     }
 }
 

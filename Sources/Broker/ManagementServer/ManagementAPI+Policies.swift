@@ -9,7 +9,7 @@ extension ManagementAPI {
     }
 
     func policy(_ request: APIRequest) async throws -> APIReply {
-        try .json(try await find(try request.object()).orNotFound())
+        try .json(try await findPolicy(try request.object()).orNotFound())
     }
 
     func setPolicy(_ request: APIRequest) async throws -> APIReply {
@@ -19,7 +19,7 @@ extension ManagementAPI {
             throw APIFailure.noVhost
         }
         let policy = try policy(of: body, id)
-        let alreadyExists = try await find(id) != nil
+        let alreadyExists = try await findPolicy(id) != nil
         do throws(EndpointError) {
             try await endpoint.setPolicy(policy)
         } catch {
@@ -35,7 +35,7 @@ extension ManagementAPI {
         return .done
     }
 
-    private func find(_ id: ObjectID) async throws -> PolicyInfo? {
+    private func findPolicy(_ id: ObjectID) async throws -> PolicyInfo? {
         guard try await endpoint.vhosts().contains(where: { $0.name.exact == id.vhost.exact }) else { return nil }
         return try await endpoint.policies(vhost: id.vhost).first { $0.name.exact == id.name.exact }
     }
@@ -50,6 +50,14 @@ extension ManagementAPI {
         guard case .object(let definition)? = body["definition"] else {
             throw APIFailure.bad("definition must be a dictionary")
         }
+        try checkFieldTypes(ofPolicy: body)
+        return PolicyInfo(
+            vhost: id.vhost, name: id.name, pattern: body["pattern"]?.stringValue ?? "",
+            appliesTo: body["apply-to"]?.stringValue ?? "all", priority: body["priority"]?.integerValue ?? 0,
+            definition: definition)
+    }
+
+    private func checkFieldTypes(ofPolicy body: [String: JSONValue]) throws {
         var problems: [String] = []
         if let pattern = body["pattern"], pattern.stringValue == nil {
             problems.append("pattern should be a binary but was \(pattern.erlangTerm)")
@@ -65,10 +73,6 @@ extension ManagementAPI {
             let reason = "Validation failed\n\n" + problems.map { $0 + "\n" }.joined()
             throw APIFailure.bad(reason.escapingMarkup)
         }
-        return PolicyInfo(
-            vhost: id.vhost, name: id.name, pattern: body["pattern"]?.stringValue ?? "",
-            appliesTo: body["apply-to"]?.stringValue ?? "all", priority: body["priority"]?.integerValue ?? 0,
-            definition: definition)
     }
 }
 

@@ -64,17 +64,22 @@ extension ManagementAPI {
         var user = UserInfo(
             name: name, password: body.password, passwordHash: body.passwordHash ?? "",
             hashingAlgorithm: body.hashingAlgorithm, tags: tags)
-        if user.passwordHash == Self.hiddenHash, user.password != nil {
+        if user.passwordHash == Self.hiddenHash { try replaceHiddenHash(of: &user, existing: existing) }
+        try await endpoint.set([.user(user)])
+        return existing == nil ? .created : .done
+    }
+
+    /// Removes the placeholder if a new password is given, and otherwise replaces it with the stored hash.
+    private func replaceHiddenHash(of user: inout UserInfo, existing: UserInfo?) throws {
+        if user.password != nil {
             user.passwordHash = ""
-        } else if user.passwordHash == Self.hiddenHash {
+        } else {
             guard let existing else {
                 throw APIFailure.bad("this password_hash is hidden: take it from /api/definitions")
             }
             user.passwordHash = existing.passwordHash
             user.hashingAlgorithm = existing.hashingAlgorithm
         }
-        try await endpoint.set([.user(user)])
-        return existing == nil ? .created : .done
     }
 
     func deleteUser(_ request: APIRequest) async throws -> APIReply {

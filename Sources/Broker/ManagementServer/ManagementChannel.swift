@@ -43,17 +43,22 @@ struct ManagementChannel: HTTPChannelHandler {
         try channel.syncOptions?.setOption(
             .recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: Self.readBytes))
         try tls?.encrypt(channel)
-        var limits = NIOHTTPDecoderLimitConfiguration()
-        limits.maxHeaderFieldSize = Self.maxHeaderBytes
-        limits.maxHeaderListSize = Self.maxHeaderBytes
-        limits.maxHeaderFieldCount = Self.maxHeaderCount
-        let decoder = ByteToMessageHandler(
-            HTTPRequestDecoder(limitConfiguration: limits), maximumBufferSize: 4 * Self.maxHeaderBytes)
+        let decoder = Self.makeDecoder()
         try pipeline.addHandlers(
             HTTPResponseEncoder(), decoder, IdleStateHandler(allTimeout: TimeAmount(settings.silence)),
             ConnectionGuard(closed: settings.connectionClosed), HTTP1ToHTTPServerCodec(secure: tls != nil))
         return try Value(
             wrappingChannelSynchronously: channel, configuration: .init(isOutboundHalfClosureEnabled: true))
+    }
+
+    /// An HTTP decoder that limits the size of headers and the bytes that wait to be parsed.
+    private static func makeDecoder() -> ByteToMessageHandler<HTTPRequestDecoder> {
+        var limits = NIOHTTPDecoderLimitConfiguration()
+        limits.maxHeaderFieldSize = Self.maxHeaderBytes
+        limits.maxHeaderListSize = Self.maxHeaderBytes
+        limits.maxHeaderFieldCount = Self.maxHeaderCount
+        return ByteToMessageHandler(
+            HTTPRequestDecoder(limitConfiguration: limits), maximumBufferSize: 4 * Self.maxHeaderBytes)
     }
 
     func handle(value: Value, logger: Logger) async { await handleHTTP(asyncChannel: value, logger: logger) }

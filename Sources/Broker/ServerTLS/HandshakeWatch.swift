@@ -34,7 +34,7 @@ final class HandshakeWatch: ChannelInboundHandler {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-        endDeadline()
+        cancelDeadline()
         context.fireChannelInactive()
     }
 
@@ -45,7 +45,7 @@ final class HandshakeWatch: ChannelInboundHandler {
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         guard case TLSUserEvent.handshakeCompleted = event else { return context.fireUserInboundEventTriggered(event) }
-        endDeadline()
+        cancelDeadline()
         do {
             try admit(context)
         } catch {
@@ -64,14 +64,19 @@ final class HandshakeWatch: ChannelInboundHandler {
             let (issuer, subject) = try DistinguishedName.names(ofCertificate: certificate.toDERBytes())
             client.certificate = ClientTLS.Certificate(
                 subject: subject.text, issuer: issuer.text, validity: "\(validFrom.isoTime) - \(validUntil.isoTime)")
-            switch login {
-            case .distinguishedName: client.user = subject.text
-            case .commonName: client.user = subject.commonName
-            case .off: break
-            }
+            client.user = userName(in: subject)
         }
         phase = .admitted
         context.fireUserInboundEventTriggered(client)
+    }
+
+    /// The user that a certificate stands for; nil if certificates do not name users.
+    private func userName(in subject: DistinguishedName) -> String? {
+        switch login {
+        case .distinguishedName: subject.text
+        case .commonName: subject.commonName
+        case .off: nil
+        }
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
@@ -92,7 +97,7 @@ final class HandshakeWatch: ChannelInboundHandler {
         context.closeBeneathTLS()
     }
 
-    private func endDeadline() {
+    private func cancelDeadline() {
         deadline?.cancel()
         deadline = nil
     }

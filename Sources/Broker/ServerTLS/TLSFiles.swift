@@ -41,8 +41,17 @@ struct TLSFiles: Sendable {
         }
         // Never trust the system's authorities, because they sign certificates for anybody.
         configuration.trustRoots = .certificates(authorities)
+        context = try Self.makeContext(configuration, options)
+        expiry = ServerTLS.Expiry(
+            certificates: chain.map { Int($0.notValidAfter) }, authorities: authorities.map { Int($0.notValidAfter) })
+    }
+
+    /// Creates the context, and explains a failure in terms of the files in `options`.
+    private static func makeContext(_ configuration: TLSConfiguration, _ options: TLSOptions) throws(TLSFileError)
+        -> NIOSSLContext
+    {
         do {
-            context = try NIOSSLContext(configuration: configuration)
+            return try NIOSSLContext(configuration: configuration)
         } catch NIOSSLError.failedToLoadPrivateKey {
             throw TLSFileError(
                 "the key in \(options.key) does not fit the first certificate in \(options.certificate). "
@@ -52,8 +61,6 @@ struct TLSFiles: Sendable {
                 "the certificate in \(options.certificate) cannot be used for TLS (\(error)). "
                     + "Use one with an RSA or ECDSA key")
         }
-        expiry = ServerTLS.Expiry(
-            certificates: chain.map { Int($0.notValidAfter) }, authorities: authorities.map { Int($0.notValidAfter) })
     }
 
     /// Reads the certificates in a PEM file, and throws if there are none. `role` names the file in errors.

@@ -36,12 +36,7 @@ package final class ClusterDirectory: Sendable {
         }
         if storedNodeCount == nil { try Self.checkIsFree(path) }
         try DataDirectory.make(path)
-        let lockPath = path + "/lock"
-        let file = try SystemCall.open(lockPath, O_RDWR | O_CREAT, doing: "opened")
-        guard flock(file, LOCK_EX | LOCK_NB) == 0 else {
-            SystemCall.close(file)
-            throw StorageError("\(path) is in use. Stop who uses it first, or choose another directory with --data.")
-        }
+        let file = try Self.acquireLock(in: path)
         lock = file
         do throws(StorageError) {
             if storedNodeCount == nil {
@@ -49,14 +44,29 @@ package final class ClusterDirectory: Sendable {
             } else {
                 try noteBeginning()
                 try checkMajority()
-                var nodesWithoutJournal: [String] = []
-                for member in members where try lacksJournal(member) { nodesWithoutJournal.append(member) }
-                atOpening.withLock { [nodesWithoutJournal] atOpening in atOpening.lost = nodesWithoutJournal }
+                try recordLostJournals()
             }
         } catch {
             SystemCall.close(file)
             throw error
         }
+    }
+
+    private func recordLostJournals() throws(StorageError) {
+        var nodesWithoutJournal: [String] = []
+        for member in members where try lacksJournal(member) { nodesWithoutJournal.append(member) }
+        atOpening.withLock { [nodesWithoutJournal] atOpening in atOpening.lost = nodesWithoutJournal }
+    }
+
+    /// Locks the directory's lock file and returns its descriptor. Throws if the directory is in use.
+    private static func acquireLock(in path: String) throws(StorageError) -> Int32 {
+        let lockPath = path + "/lock"
+        let file = try SystemCall.open(lockPath, O_RDWR | O_CREAT, doing: "opened")
+        guard flock(file, LOCK_EX | LOCK_NB) == 0 else {
+            SystemCall.close(file)
+            throw StorageError("\(path) is in use. Stop who uses it first, or choose another directory with --data.")
+        }
+        return file
     }
 
     deinit {

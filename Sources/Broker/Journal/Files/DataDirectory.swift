@@ -22,6 +22,26 @@ package final class DataDirectory: Sendable {
         if isMember { try Self.checkIsMember(path) } else { try Self.checkIsAlone(path) }
         try Self.make(path)
         let name = path + "/lock"
+        let file = try Self.acquireLock(name, in: path)
+        lock = file
+        do throws(StorageError) {
+            try Self.writeProcessID(to: file, name)
+            try checkFormat()
+        } catch {
+            close(file)
+            throw error
+        }
+    }
+
+    private static func writeProcessID(to file: Int32, _ name: String) throws(StorageError) {
+        ftruncate(file, 0)
+        try Array("\(getpid())".utf8).withUnsafeBufferPointer { bytes throws(StorageError) in
+            try SystemCall.write(UnsafeRawBufferPointer(bytes), to: file, at: 0, name)
+        }
+    }
+
+    /// Locks the lock file `name` and returns its descriptor. Throws if another process holds the lock.
+    private static func acquireLock(_ name: String, in path: String) throws(StorageError) -> Int32 {
         let file = try SystemCall.open(name, O_RDWR | O_CREAT, doing: "opened")
         guard flock(file, LOCK_EX | LOCK_NB) == 0 else {
             let holder = (try? SystemCall.read(name)).map { String(decoding: $0, as: UTF8.self) } ?? ""
@@ -30,17 +50,7 @@ package final class DataDirectory: Sendable {
                 "\(path) is in use by process \(holder.isEmpty ? "?" : holder). Stop it first, or choose another directory "
                     + "with --data.")
         }
-        lock = file
-        do throws(StorageError) {
-            ftruncate(file, 0)
-            try Array("\(getpid())".utf8).withUnsafeBufferPointer { bytes throws(StorageError) in
-                try SystemCall.write(UnsafeRawBufferPointer(bytes), to: file, at: 0, name)
-            }
-            try checkFormat()
-        } catch {
-            close(file)
-            throw error
-        }
+        return file
     }
 
     deinit {
@@ -71,15 +81,7 @@ package final class DataDirectory: Sendable {
     private func checkFormat() throws(StorageError) {
         let name = path + "/format"
         if SystemCall.exists(name) {
-            let text = String(decoding: try SystemCall.read(name), as: UTF8.self)
-            guard let version = Int(text.filter { !$0.isWhitespace }) else {
-                throw StorageError("\(name) does not hold a version. Choose another directory with --data.")
-            }
-            guard version <= Self.format else {
-                throw StorageError(
-                    "\(path) was written by a newer Warren (format \(version), this one knows \(Self.format)). Use that one, "
-                        + "or choose another directory with --data.")
-            }
+            let version = try readSupportedFormat(from: name)
             // This program can read the older format. Raise the version, so that an older program refuses the records
             // that are written from now on.
             if version < Self.format { try SystemCall.replace(name, with: "\(Self.format)\n", in: path) }
@@ -89,6 +91,20 @@ package final class DataDirectory: Sendable {
             throw StorageError("\(path) holds segments but no format. Choose another directory with --data.")
         }
         try SystemCall.replace(name, with: "\(Self.format)\n", in: path)
+    }
+
+    /// Reads the version from the format file. Throws if it is unreadable or newer than this program.
+    private func readSupportedFormat(from name: String) throws(StorageError) -> Int {
+        let text = String(decoding: try SystemCall.read(name), as: UTF8.self)
+        guard let version = Int(text.filter { !$0.isWhitespace }) else {
+            throw StorageError("\(name) does not hold a version. Choose another directory with --data.")
+        }
+        guard version <= Self.format else {
+            throw StorageError(
+                "\(path) was written by a newer Warren (format \(version), this one knows \(Self.format)). Use that one, "
+                    + "or choose another directory with --data.")
+        }
+        return version
     }
 
     /// Free bytes in the file system for this user; nil if unknown.
@@ -132,22 +148,27 @@ package final class DataDirectory: Sendable {
     /// the file is created before its first batch is written, and that write may have failed.
     static func hasJournal(in path: String) throws(StorageError) -> Bool {
         for segment in try segments(in: path) {
-            let name = file(of: segment, in: path)
-            // A segment is large, and its first mebibyte is usually enough to find a batch.
-            for limit in [1 << 20, Int.max] {
-                let bytes: [UInt8]
-                do throws(StorageError) {
-                    bytes = try SystemCall.read(name, atMost: limit)
-                } catch {
-                    // A running node may have removed this segment since the listing. In that case a later segment
-                    // exists.
-                    guard !SystemCall.exists(name) else { throw error }
-                    break
-                }
-                var reader = JournalReader(salvages: true)
-                let readableBytes = bytes.withUnsafeBytes { try? reader.read(segment: segment, $0) { _ in } }
-                if let readableBytes, readableBytes > 0 { return true }
+            if try hasBatch(inSegment: segment, in: path) { return true }
+        }
+        return false
+    }
+
+    private static func hasBatch(inSegment segment: UInt64, in path: String) throws(StorageError) -> Bool {
+        let name = file(of: segment, in: path)
+        // A segment is large, and its first mebibyte is usually enough to find a batch.
+        for limit in [1 << 20, Int.max] {
+            let bytes: [UInt8]
+            do throws(StorageError) {
+                bytes = try SystemCall.read(name, atMost: limit)
+            } catch {
+                // A running node may have removed this segment since the listing. In that case a later segment
+                // exists.
+                guard !SystemCall.exists(name) else { throw error }
+                break
             }
+            var reader = JournalReader(salvages: true)
+            let readableBytes = bytes.withUnsafeBytes { try? reader.read(segment: segment, $0) { _ in } }
+            if let readableBytes, readableBytes > 0 { return true }
         }
         return false
     }
@@ -173,8 +194,29 @@ package final class DataDirectory: Sendable {
     ) throws(StorageError) -> RecoveredJournal {
         var reader = JournalReader(salvages: salvages)
         let numbers = try segments()
-        // Files to truncate once the whole journal has been read: those that end in preallocated zeros, and those that
-        // end in a partly written (torn) batch. `readableBytes` is the number of bytes to keep.
+        let filesToTruncate = try readSegments(numbers, with: &reader, progress: progress, visit)
+        var recovered: RecoveredJournal
+        do throws(JournalDamage) {
+            recovered = try reader.finish()
+        } catch {
+            throw damaged(error)
+        }
+        // A new journal begins at a random position; see `JournalReader.nextBatch`. Positions stay below 2^62.
+        if recovered.end == .zero { recovered.end = JournalPosition(UInt64.random(in: 0..<1 << 60)) }
+        for (name, readableBytes) in filesToTruncate { try truncateFile(name, to: readableBytes) }
+        // The previous process may not have synced everything that it wrote. Sync it now, because everything that was
+        // recovered counts as durable from here on.
+        for number in numbers { try sync(file(of: number)) }
+        try SystemCall.syncDirectory(path)
+        return recovered
+    }
+
+    /// Passes the segments to `reader`. Returns the files that must be truncated, each with the number of bytes to
+    /// keep: those that end in preallocated zeros, and those that end in a partly written (torn) batch.
+    private func readSegments(
+        _ numbers: [UInt64], with reader: inout JournalReader, progress: (Progress) -> Void,
+        _ visit: (JournalRecord) -> Void
+    ) throws(StorageError) -> [(name: String, readableBytes: Int)] {
         var preallocatedFiles: [(name: String, readableBytes: Int)] = []
         var tornFiles: [(name: String, readableBytes: Int)] = []
         for (index, number) in numbers.enumerated() {
@@ -200,20 +242,7 @@ package final class DataDirectory: Sendable {
             }
         }
         progress(Progress(segments: numbers.count, total: numbers.count))
-        var recovered: RecoveredJournal
-        do throws(JournalDamage) {
-            recovered = try reader.finish()
-        } catch {
-            throw damaged(error)
-        }
-        // A new journal begins at a random position; see `JournalReader.nextBatch`. Positions stay below 2^62.
-        if recovered.end == .zero { recovered.end = JournalPosition(UInt64.random(in: 0..<1 << 60)) }
-        for (name, readableBytes) in preallocatedFiles + tornFiles { try cut(name, to: readableBytes) }
-        // The previous process may not have synced everything that it wrote. Sync it now, because everything that was
-        // recovered counts as durable from here on.
-        for number in numbers { try sync(file(of: number)) }
-        try SystemCall.syncDirectory(path)
-        return recovered
+        return preallocatedFiles + tornFiles
     }
 
     /// The error message for damage in the journal.
@@ -233,7 +262,7 @@ package final class DataDirectory: Sendable {
 
     /// Truncates a file after its last complete batch. A torn batch that is followed by new batches would look like
     /// damage.
-    private func cut(_ name: String, to count: Int) throws(StorageError) {
+    private func truncateFile(_ name: String, to count: Int) throws(StorageError) {
         let file = try SystemCall.open(name, O_WRONLY, doing: "cut")
         defer { close(file) }
         if ftruncate(file, off_t(count)) < 0 { throw SystemCall.error("cut", name) }

@@ -50,7 +50,7 @@ package final class FileStorage: Storage, @unchecked Sendable {
         self.post = post
         segmentFiles = SegmentFiles(directory)
         unsynced = UnsyncedBytes(syncs: sync == .always)
-        prepare()
+        prepareNextSegment()
     }
 
     /// Always true.
@@ -63,7 +63,7 @@ package final class FileStorage: Storage, @unchecked Sendable {
     package func write(_ batch: JournalBatch, completed: @escaping (StorageError?) -> Void) {
         pendingCompletion = completed
         writer.run { [self] in
-            let error = carryOut(batch)
+            let error = writeAndSync(batch)
             post { [self] in
                 let completed = pendingCompletion
                 pendingCompletion = nil
@@ -140,7 +140,7 @@ package final class FileStorage: Storage, @unchecked Sendable {
 
     // MARK: On the writer's thread
 
-    private func carryOut(_ batch: JournalBatch) -> StorageError? {
+    private func writeAndSync(_ batch: JournalBatch) -> StorageError? {
         if let failure { return failure }
         if hasEnded { return nil }
         batch.seal()
@@ -170,7 +170,7 @@ package final class FileStorage: Storage, @unchecked Sendable {
             file = try SystemCall.open(fileName, O_RDWR, doing: "opened")
         }
         if sync == .always { try SystemCall.syncDirectory(directory.path) }
-        prepare()
+        prepareNextSegment()
     }
 
     private func closeFile() {
@@ -193,7 +193,7 @@ package final class FileStorage: Storage, @unchecked Sendable {
     /// Preallocates the next segment by filling a file with zeros, because writing into existing blocks costs the disk
     /// half as much as growing a file. If this fails, or the disk is nearly full, the next segment starts empty and
     /// grows.
-    private func prepare() {
+    private func prepareNextSegment() {
         let name = preparedName
         let draft = preparedName + ".new"
         let directory = directory
@@ -204,17 +204,23 @@ package final class FileStorage: Storage, @unchecked Sendable {
             if isAlreadyPrepared { return }
             if let freeBytes = directory.freeBytes, freeBytes / Self.minFreeSpaceFactor < roomBytes { return }
             guard let file = try? SystemCall.open(draft, O_WRONLY | O_CREAT, doing: "made") else { return }
-            let zeros = [UInt8](repeating: 0, count: min(roomBytes, 1 << 20))
-            var isComplete = true
-            for offset in stride(from: 0, to: roomBytes, by: zeros.count) where isComplete {
-                isComplete = zeros.prefix(roomBytes - offset).withUnsafeBytes { chunk in
-                    (try? SystemCall.write(chunk, to: file, at: offset, draft)) != nil
-                }
-            }
-            if sync == .always, isComplete { isComplete = (try? SystemCall.sync(file, draft)) != nil }
+            let isComplete = Self.fillWithZeros(file, named: draft, count: roomBytes, sync: sync)
             SystemCall.close(file)
             if isComplete { rename(draft, name) } else { unlink(draft) }
         }
+    }
+
+    /// Writes `count` zeros to a file, a mebibyte at a time, and returns whether that succeeded.
+    private static func fillWithZeros(_ file: Int32, named name: String, count: Int, sync: Sync) -> Bool {
+        let zeros = [UInt8](repeating: 0, count: min(count, 1 << 20))
+        var isComplete = true
+        for offset in stride(from: 0, to: count, by: zeros.count) where isComplete {
+            isComplete = zeros.prefix(count - offset).withUnsafeBytes { chunk in
+                (try? SystemCall.write(chunk, to: file, at: offset, name)) != nil
+            }
+        }
+        if sync == .always, isComplete { isComplete = (try? SystemCall.sync(file, name)) != nil }
+        return isComplete
     }
 }
 

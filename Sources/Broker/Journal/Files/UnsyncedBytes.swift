@@ -25,23 +25,30 @@ struct UnsyncedBytes {
     /// Removes the unsynced bytes from the files, which must be closed. At most `torn` bytes of the last batch are
     /// kept. The rest of that batch is overwritten with zeros, like preallocated space.
     func lose(in directory: DataDirectory, keeping torn: Int) throws(StorageError) {
+        try removeNewSegments(in: directory)
+        try zeroUnsyncedBatch(in: directory, keeping: torn)
+        try SystemCall.syncDirectory(directory.path)
+    }
+
+    private func zeroUnsyncedBatch(in directory: DataDirectory, keeping torn: Int) throws(StorageError) {
+        guard let unsyncedBatch else { return }
+        let name = directory.file(of: unsyncedBatch.segment)
+        let file = try SystemCall.open(name, O_WRONLY, doing: "opened")
+        defer { SystemCall.close(file) }
+        let start = min(unsyncedBatch.bytes.lowerBound + max(0, torn), unsyncedBatch.bytes.upperBound)
+        let zeros = [UInt8](repeating: 0, count: unsyncedBatch.bytes.upperBound - start)
+        try zeros.withUnsafeBufferPointer { bytes throws(StorageError) in
+            try SystemCall.write(UnsafeRawBufferPointer(bytes), to: file, at: start, name)
+        }
+        try SystemCall.sync(file, name)
+    }
+
+    private func removeNewSegments(in directory: DataDirectory) throws(StorageError) {
         // Remove the newest segment first, so that an interruption leaves no gap between segments.
         for segment in newSegments.reversed() {
             let name = directory.file(of: segment)
             // The segment may have been removed already.
             if unlink(name) < 0, errno != ENOENT { throw SystemCall.error("removed", name) }
         }
-        if let unsyncedBatch {
-            let name = directory.file(of: unsyncedBatch.segment)
-            let file = try SystemCall.open(name, O_WRONLY, doing: "opened")
-            defer { SystemCall.close(file) }
-            let start = min(unsyncedBatch.bytes.lowerBound + max(0, torn), unsyncedBatch.bytes.upperBound)
-            let zeros = [UInt8](repeating: 0, count: unsyncedBatch.bytes.upperBound - start)
-            try zeros.withUnsafeBufferPointer { bytes throws(StorageError) in
-                try SystemCall.write(UnsafeRawBufferPointer(bytes), to: file, at: start, name)
-            }
-            try SystemCall.sync(file, name)
-        }
-        try SystemCall.syncDirectory(directory.path)
     }
 }

@@ -40,27 +40,31 @@ package final class JournalFetch: @unchecked Sendable {
         _ read: (_ segment: UInt64, _ offset: Int, UnsafeMutableRawBufferPointer) throws(StorageError) -> Int,
         describe: (JournalDamage) -> StorageError
     ) {
-        let sortedIndices = pieces.indices.sorted { pieces[$0].location < pieces[$1].location }[...]
-        // Group records that lie close together in one segment into runs, and fetch each run with a single read.
-        var runStart = sortedIndices.startIndex
-        while runStart < sortedIndices.endIndex {
-            let firstPiece = pieces[sortedIndices[runStart]]
-            var endOffset = Self.end(of: firstPiece)
-            var runEnd = runStart + 1
-            while runEnd < sortedIndices.endIndex {
-                let piece = pieces[sortedIndices[runEnd]]
-                guard piece.location.segment == firstPiece.location.segment,
-                    piece.location.offset <= endOffset + Self.gapBytes,
-                    Self.end(of: piece) - firstPiece.location.offset <= Self.spanBytes
-                else { break }
-                endOffset = max(endOffset, Self.end(of: piece))
-                runEnd += 1
-            }
-            readRun(
-                sortedIndices[runStart..<runEnd], from: firstPiece.location,
-                count: endOffset - firstPiece.location.offset, read, describe)
-            runStart = runEnd
+        var remainingIndices = pieces.indices.sorted { pieces[$0].location < pieces[$1].location }[...]
+        while let firstIndex = remainingIndices.first {
+            let start = pieces[firstIndex].location
+            let run = firstRun(of: remainingIndices)
+            readRun(run.indices, from: start, count: run.byteCount, read, describe)
+            remainingIndices = remainingIndices.dropFirst(run.indices.count)
         }
+    }
+
+    /// Returns the leading pieces that lie so close together in one segment that a single read fetches them, and the
+    /// size of that read. `sortedIndices` must not be empty.
+    private func firstRun(of sortedIndices: ArraySlice<Int>) -> (indices: ArraySlice<Int>, byteCount: Int) {
+        let firstPiece = pieces[sortedIndices[sortedIndices.startIndex]]
+        var endOffset = Self.end(of: firstPiece)
+        var pieceCount = 1
+        for index in sortedIndices.dropFirst() {
+            let piece = pieces[index]
+            guard piece.location.segment == firstPiece.location.segment,
+                piece.location.offset <= endOffset + Self.gapBytes,
+                Self.end(of: piece) - firstPiece.location.offset <= Self.spanBytes
+            else { break }
+            endOffset = max(endOffset, Self.end(of: piece))
+            pieceCount += 1
+        }
+        return (sortedIndices.prefix(pieceCount), endOffset - firstPiece.location.offset)
     }
 
     private static func end(of piece: Piece) -> Int {
@@ -73,7 +77,7 @@ package final class JournalFetch: @unchecked Sendable {
         _ describe: (JournalDamage) -> StorageError
     ) {
         do throws(StorageError) {
-            let buffer = try fill(start, count, read)
+            let buffer = try readIntoNewBuffer(start, count, read)
             for index in indices {
                 let offsetInBuffer = pieces[index].location.offset - start.offset
                 pieces[index].found = try findPayload(
@@ -85,7 +89,7 @@ package final class JournalFetch: @unchecked Sendable {
     }
 
     /// Reads a span into a new buffer; returns the buffer's index.
-    private func fill(
+    private func readIntoNewBuffer(
         _ start: JournalLocation, _ count: Int,
         _ read: (UInt64, Int, UnsafeMutableRawBufferPointer) throws(StorageError) -> Int
     ) throws(StorageError) -> Int {
@@ -120,7 +124,7 @@ package final class JournalFetch: @unchecked Sendable {
         guard start + count <= buffers[buffer].count else {
             // The record is longer than expected: it is read again on its own.
             guard count <= JournalBatch.maxRecordBytes else { return damage("a record of \(count) bytes") }
-            let ownBuffer = try fill(location, RecordHeader.byteCount + count, read)
+            let ownBuffer = try readIntoNewBuffer(location, RecordHeader.byteCount + count, read)
             guard buffers[ownBuffer].count == RecordHeader.byteCount + count else {
                 return damage("a record of \(count) bytes of which \(buffers[ownBuffer].count) are there")
             }

@@ -3,8 +3,8 @@ internal import Synchronization
 /// The links between the nodes of a cluster, and the faults injected into them.
 final class ClusterLinks: Sendable {
     struct Link: Sendable {
-        /// The numbers of the nodes at its ends, the lower one first.
-        let ends: (UInt32, UInt32)
+        /// The numbers of the nodes at its ends.
+        let ends: (low: UInt32, high: UInt32)
         var isCut = false
         /// The injected delay in nanoseconds.
         var delay: UInt64 = 0
@@ -32,7 +32,7 @@ final class ClusterLinks: Sendable {
     var all: [Link] { state.withLock { $0.links } }
 
     /// A node's number together with its inbox.
-    private func end(_ number: UInt32) -> (UInt32, PeerInbox) { (number, inboxes[Int(number) - 1]) }
+    private func linkEnd(_ number: UInt32) -> PeerInbox.LinkEnd { (number, inboxes[Int(number) - 1]) }
 
     // MARK: Nodes
 
@@ -64,7 +64,7 @@ final class ClusterLinks: Sendable {
                 body(&state.links[index])
                 let link = state.links[index]
                 if link.isOpen, link.delay != previousDelay {
-                    PeerInbox.delay(end(link.ends.0), end(link.ends.1), by: link.delay)
+                    PeerInbox.delay(linkEnd(link.ends.low), linkEnd(link.ends.high), by: link.delay)
                 }
                 updateOpenState(index, &state)
             }
@@ -85,24 +85,24 @@ final class ClusterLinks: Sendable {
     /// Opens the link if both nodes run and it is not cut; closes it otherwise.
     private func updateOpenState(_ index: Int, _ state: inout State, stopped: UInt32? = nil) {
         let link = state.links[index]
-        let areBothAlive = state.isAlive[Int(link.ends.0) - 1] && state.isAlive[Int(link.ends.1) - 1]
+        let areBothAlive = state.isAlive[Int(link.ends.low) - 1] && state.isAlive[Int(link.ends.high) - 1]
         let shouldBeOpen = areBothAlive && !link.isCut
         guard shouldBeOpen != link.isOpen else { return }
         guard shouldBeOpen else { return close(index, &state, stopped: stopped) }
         state.lastOpening += 1
         state.links[index].isOpen = true
-        PeerInbox.open(end(link.ends.0), end(link.ends.1), opening: state.lastOpening, delay: link.delay)
+        PeerInbox.open(linkEnd(link.ends.low), linkEnd(link.ends.high), opening: state.lastOpening, delay: link.delay)
     }
 
     private func close(_ index: Int, _ state: inout State, stopped: UInt32? = nil) {
         state.links[index].isOpen = false
-        PeerInbox.close(end(state.links[index].ends.0), end(state.links[index].ends.1), stopped: stopped)
+        PeerInbox.close(linkEnd(state.links[index].ends.low), linkEnd(state.links[index].ends.high), stopped: stopped)
     }
 }
 
 extension ClusterLinks.Link {
     /// Whether a node is at one of its ends.
-    func has(_ number: UInt32) -> Bool { ends.0 == number || ends.1 == number }
+    func has(_ number: UInt32) -> Bool { ends.low == number || ends.high == number }
 
     /// Whether it is the link between two nodes.
     func has(_ one: UInt32, _ other: UInt32) -> Bool { has(one) && has(other) && one != other }

@@ -98,12 +98,12 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
     func start(
         _ links: ClusterLinks, _ inboxes: [PeerInbox], progress: @escaping @Sendable (DataDirectory.Progress) -> Void
     ) async throws -> RecoverySummary? {
-        let summary = try await eventLoop.submit { [self] in try begin(links, inboxes, progress) }.get()
+        let summary = try await eventLoop.submit { [self] in try startDriver(links, inboxes, progress) }.get()
         links.started(number)
         return summary
     }
 
-    private func begin(
+    private func startDriver(
         _ links: ClusterLinks, _ inboxes: [PeerInbox], _ progress: (DataDirectory.Progress) -> Void
     ) throws -> RecoverySummary? {
         let driver = NodeDriver(eventLoop: eventLoop)
@@ -123,12 +123,16 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
         recorder.watch(watched.withLock { $0 }, in: driver.node)
         self.driver = driver
         update { $0.phase = .running }
+        watchForDiskFailure(of: driver)
+        driver.tick()
+        return summary
+    }
+
+    private func watchForDiskFailure(of driver: NodeDriver) {
         let reportDiskFailure = diskFailed
         Task {
             if let error = await driver.awaitStorageFailure() { reportDiskFailure(error) }
         }
-        driver.tick()
-        return summary
     }
 
     private func deliverLater(at moment: Instant) {
@@ -157,7 +161,7 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
         await onLoop(leavesPause: true) { [self] in
             listen(for: nil)
             let files = driver?.crash()
-            ended(inOrder: false)
+            markDead(inOrder: false)
             return files
         }
     }
@@ -170,11 +174,11 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
         await onLoop { [self] in
             driver?.beforeTick = nil
             driver?.afterTick = nil
-            ended(inOrder: true)
+            markDead(inOrder: true)
         }
     }
 
-    private func ended(inOrder: Bool) {
+    private func markDead(inOrder: Bool) {
         driver = nil
         deliveryAlarm?.cancel()
         update { view in

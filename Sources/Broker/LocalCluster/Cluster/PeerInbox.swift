@@ -22,6 +22,9 @@ final class PeerInbox: Sendable {
         let due: UInt64
     }
 
+    /// One end of a link: a node's number and its inbox.
+    typealias LinkEnd = (node: UInt32, inbox: PeerInbox)
+
     /// The result of a post.
     enum Outcome {
         case taken
@@ -89,14 +92,10 @@ final class PeerInbox: Sendable {
             var dueParcels: [Parcel] = []
             var nextArrival: UInt64?
             for index in state.lanes.indices where !state.lanes[index].parcels.isEmpty {
-                let laneParcels = state.lanes[index].parcels
-                let dueCount = laneParcels.firstIndex { $0.due > now } ?? laneParcels.count
-                dueParcels += laneParcels[..<dueCount]
-                for parcel in laneParcels[..<dueCount] {
-                    if case .bytes(let bytes) = parcel.content { state.lanes[index].byteCount -= bytes.count }
+                dueParcels += state.lanes[index].removeParcels(dueBy: now)
+                if let waiting = state.lanes[index].parcels.first {
+                    nextArrival = min(nextArrival ?? .max, waiting.due)
                 }
-                state.lanes[index].parcels.removeFirst(dueCount)
-                if dueCount < laneParcels.count { nextArrival = min(nextArrival ?? .max, laneParcels[dueCount].due) }
             }
             return (dueParcels, nextArrival)
         }
@@ -104,7 +103,7 @@ final class PeerInbox: Sendable {
 
     /// Opens the link at both ends at once, so that neither node can send before the other can receive. Each node
     /// receives an `opened` parcel.
-    static func open(_ one: (UInt32, PeerInbox), _ other: (UInt32, PeerInbox), opening: UInt64, delay: UInt64) {
+    static func open(_ one: LinkEnd, _ other: LinkEnd, opening: UInt64, delay: UInt64) {
         change(one, other) { lane, peer in
             // Append instead of replacing, because the lane may still hold the `reset` parcel of the previous opening.
             lane.parcels.append(Parcel(from: peer, content: .opened(opening), due: 0))
@@ -115,7 +114,7 @@ final class PeerInbox: Sendable {
 
     /// Closes the link: parcels on their way are lost, and both nodes are told. `stopped` is the node that was shut
     /// down gracefully, if any. What it has sent is delivered before the other node is notified.
-    static func close(_ one: (UInt32, PeerInbox), _ other: (UInt32, PeerInbox), stopped: UInt32? = nil) {
+    static func close(_ one: LinkEnd, _ other: LinkEnd, stopped: UInt32? = nil) {
         change(one, other) { lane, peer in
             guard lane.opening != 0 else { return }
             if peer == stopped {
@@ -137,17 +136,17 @@ final class PeerInbox: Sendable {
     }
 
     /// Sets how long later parcels take on the link.
-    static func delay(_ one: (UInt32, PeerInbox), _ other: (UInt32, PeerInbox), by nanoseconds: UInt64) {
+    static func delay(_ one: LinkEnd, _ other: LinkEnd, by nanoseconds: UInt64) {
         change(one, other) { lane, _ in lane.delay = nanoseconds }
     }
 
     /// Changes both directions of a link together. The lower node number is locked first, so that two changes cannot
     /// deadlock.
     private static func change(
-        _ one: (UInt32, PeerInbox), _ other: (UInt32, PeerInbox), _ body: (inout Lane, _ peer: UInt32) -> Void
+        _ one: LinkEnd, _ other: LinkEnd, _ body: (inout Lane, _ peer: UInt32) -> Void
     ) {
-        let (lowNode, lowInbox) = one.0 < other.0 ? one : other
-        let (highNode, highInbox) = one.0 < other.0 ? other : one
+        let (lowNode, lowInbox) = one.node < other.node ? one : other
+        let (highNode, highInbox) = one.node < other.node ? other : one
         let (wakeLow, wakeHigh) = lowInbox.state.withLock { lowState in
             let wakeHigh = highInbox.state.withLock { highState in
                 body(&highState.lanes[Int(lowNode) - 1], lowNode)
@@ -158,6 +157,18 @@ final class PeerInbox: Sendable {
         }
         if wakeLow { lowInbox.wake() }
         if wakeHigh { highInbox.wake() }
+    }
+}
+
+extension PeerInbox.Lane {
+    /// Removes and returns the leading parcels whose arrival time has come.
+    fileprivate mutating func removeParcels(dueBy now: UInt64) -> ArraySlice<PeerInbox.Parcel> {
+        let dueParcels = parcels.prefix { $0.due <= now }
+        for parcel in dueParcels {
+            if case .bytes(let bytes) = parcel.content { byteCount -= bytes.count }
+        }
+        parcels.removeFirst(dueParcels.count)
+        return dueParcels
     }
 }
 

@@ -24,12 +24,7 @@ package final class ReservedPort: Sendable {
         } catch {
             throw ListenError(host: host, port: port, error)
         }
-        #if canImport(Glibc)
-            let kind = Int32(SOCK_STREAM.rawValue)
-        #else
-            let kind = SOCK_STREAM
-        #endif
-        let descriptor = address.withSockAddr { sockaddr, _ in makeSocket(Int32(sockaddr.pointee.sa_family), kind) }
+        let descriptor = Self.makeStreamSocket(for: address)
         guard descriptor >= 0 else { throw listenError(errno) }
         var yes: Int32 = 1
         _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
@@ -43,6 +38,16 @@ package final class ReservedPort: Sendable {
         socket = descriptor
         self.host = address.ipAddress ?? host
         self.port = number
+    }
+
+    /// Returns the descriptor of a new TCP socket, or -1 with `errno` set.
+    private static func makeStreamSocket(for address: SocketAddress) -> Int32 {
+        #if canImport(Glibc)
+            let kind = Int32(SOCK_STREAM.rawValue)
+        #else
+            let kind = SOCK_STREAM
+        #endif
+        return address.withSockAddr { sockaddr, _ in makeSocket(Int32(sockaddr.pointee.sa_family), kind) }
     }
 
     deinit { closeSocket(socket) }

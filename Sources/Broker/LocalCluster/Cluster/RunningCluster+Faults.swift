@@ -12,7 +12,7 @@ extension RunningCluster: FaultInjecting {
             nodes: nodes.map { FaultState.Node(name: $0.name, state: $0.state.fault) },
             links: links.all.map { link in
                 FaultState.Link(
-                    between: [name(link.ends.0), name(link.ends.1)], isCut: link.isCut,
+                    between: [name(link.ends.low), name(link.ends.high)], isCut: link.isCut,
                     slowMilliseconds: Int(link.delay / 1_000_000))
             })
     }

@@ -30,9 +30,7 @@ extension RunningCluster: TimelineRecording {
         // Both clocks are read at the same moment, so that event times can be converted to wall-clock time.
         let now = ClusterEvents.now
         let wallClock = Date().timeIntervalSince1970
-        let span = UInt64(min(max(1, seconds), ClusterTimeline.secondsMax)) * 1_000_000_000
-        let start = TimelineReading.start(
-            from: Instant(nanoseconds: now.nanoseconds - min(span, now.nanoseconds)))
+        let start = Self.startOfTimeline(seconds: seconds, endingAt: now)
         var readings: [TimelineReading] = []
         for node in nodes { readings.append(await node.reading(from: start, to: now)) }
         // Read the watch times only after asking the nodes. A queue that was added in the meantime then has either no
@@ -46,11 +44,7 @@ extension RunningCluster: TimelineRecording {
             for reading in readings {
                 for (countedQueue, counts) in reading.confirms where countedQueue == id { queue.add(counts) }
             }
-            // Leave out the time before the queue was watched: zeros would say that nothing was confirmed.
-            let queueStart = max(start, TimelineReading.start(from: watchedSince[id] ?? now))
-            queue.start = queueStart.milliseconds
-            let unwatchedBuckets = Int(queueStart.milliseconds(since: start)) / ClusterTimeline.bucketMilliseconds
-            queue.confirms = Array(queue.confirms.dropFirst(unwatchedBuckets))
+            queue.dropConfirms(before: watchedSince[id] ?? now, timelineStart: start)
             queues.append(queue)
         }
         return ClusterTimeline(
@@ -59,6 +53,12 @@ extension RunningCluster: TimelineRecording {
             events: Self.merge(
                 timeline.since(start), readings, of: queues, metadataLeader: views.first(where: \.leadsMetadata)?.node),
             clients: clients.withLock { $0 }?())
+    }
+
+    private static func startOfTimeline(seconds: Int, endingAt now: Instant) -> Instant {
+        let span = UInt64(min(max(1, seconds), ClusterTimeline.secondsMax)) * 1_000_000_000
+        return TimelineReading.start(
+            from: Instant(nanoseconds: now.nanoseconds - min(span, now.nanoseconds)))
     }
 
     /// One node's view of the watched queues.
@@ -88,16 +88,22 @@ extension RunningCluster: TimelineRecording {
         let runningNodes = nodes.filter { $0.state.phase == .running }
         return ids.enumerated().map { index, id in
             let views = views.compactMap { view in view.queues[index].map { (node: view.node, queue: $0) } }
-            // Prefer the leader's own view, because it is the first to know that it leads. Next prefer any node that
-            // knows a leader, because a node without a replica of a quorum queue never does.
-            let leadersView = views.first { $0.node == $0.queue.leader }
-            let viewWithLeader = views.first { $0.queue.leader != nil }
-            let bestView = leadersView ?? viewWithLeader ?? views.first
+            let bestView = Self.bestInformed(of: views)
             var queue = bestView?.queue ?? ClusterTimeline.Queue(vhost: id.vhost, name: id.name, type: .classic)
             queue.online = queue.members.filter { name in runningNodes.contains { $0.name == name } }
             if let leader = queue.leader, !queue.online.contains(leader) { queue.leader = nil }
             return queue
         }
+    }
+
+    private static func bestInformed(of views: [(node: String, queue: ClusterTimeline.Queue)]) -> (
+        node: String, queue: ClusterTimeline.Queue
+    )? {
+        // Prefer the leader's own view, because it is the first to know that it leads. Next prefer any node that
+        // knows a leader, because a node without a replica of a quorum queue never does.
+        let leadersView = views.first { $0.node == $0.queue.leader }
+        let viewWithLeader = views.first { $0.queue.leader != nil }
+        return leadersView ?? viewWithLeader ?? views.first
     }
 
     /// Merges all events into one list in time order. Several nodes report the loss of the same leader: this becomes
@@ -106,36 +112,7 @@ extension RunningCluster: TimelineRecording {
         _ clusterEvents: [ClusterTimeline.Event], _ readings: [TimelineReading], of queues: [ClusterTimeline.Queue],
         metadataLeader: String?
     ) -> [ClusterTimeline.Event] {
-        var mergedReports: [(event: ClusterTimeline.Event, waiting: Int)] = []
-        let reports = readings.flatMap(\.events).sorted {
-            ($0.event.at, $0.event.node) < ($1.event.at, $1.event.node)
-        }
-        for (index, report) in reports.enumerated() {
-            let event = report.event
-            if event.kind == .leaderLost {
-                // A node that is cut off reports that it lost the leader. Ignore this if that leader is still in charge
-                // and no election followed.
-                let currentLeader =
-                    event.queue == nil
-                    ? metadataLeader
-                    : queues.first { $0.name.exact == event.queue.exact && $0.vhost.exact == event.vhost.exact }?.leader
-                let didElectionFollow = reports[index...].contains {
-                    $0.event.kind == .leaderElected && $0.event.hasSameQueue(as: event)
-                }
-                if currentLeader == event.node, !didElectionFollow { continue }
-            }
-            let sameLossIndex = mergedReports.lastIndex { earlier, _ in
-                guard event.kind == .leaderLost, earlier.kind == .leaderLost else { return false }
-                let isSameLeader =
-                    earlier.hasSameQueue(as: event) && earlier.node == event.node && earlier.term == event.term
-                return isSameLeader && event.at - earlier.at < sameLossMilliseconds
-            }
-            if let sameLossIndex {
-                mergedReports[sameLossIndex].waiting += report.waitingPublishes
-            } else {
-                mergedReports.append((event, report.waitingPublishes))
-            }
-        }
+        let mergedReports = mergeReports(in: readings, of: queues, metadataLeader: metadataLeader)
         let nodeEvents = mergedReports.map { event, waiting -> ClusterTimeline.Event in
             guard waiting > 0 else { return event }
             var event = event
@@ -146,6 +123,48 @@ extension RunningCluster: TimelineRecording {
         return allEvents.sorted { ($0.at, $0.node) < ($1.at, $1.node) }
     }
 
+    /// The nodes' events in time order, each with its waiting publishes. Each loss of a leader appears only once.
+    private static func mergeReports(
+        in readings: [TimelineReading], of queues: [ClusterTimeline.Queue], metadataLeader: String?
+    ) -> [(event: ClusterTimeline.Event, waiting: Int)] {
+        var mergedReports: [(event: ClusterTimeline.Event, waiting: Int)] = []
+        let reports = readings.flatMap(\.events).sorted {
+            ($0.event.at, $0.event.node) < ($1.event.at, $1.event.node)
+        }
+        for (index, report) in reports.enumerated() {
+            let event = report.event
+            if event.kind == .leaderLost {
+                // A node that is cut off reports that it lost the leader. Ignore this if that leader is still in charge
+                // and no election followed.
+                let currentLeader = event.queue == nil ? metadataLeader : leader(ofQueueIn: event, among: queues)
+                let didElectionFollow = reports[index...].contains {
+                    $0.event.kind == .leaderElected && $0.event.hasSameQueue(as: event)
+                }
+                if currentLeader == event.node, !didElectionFollow { continue }
+            }
+            let sameLossIndex = mergedReports.lastIndex { isSameLeaderLoss($0.event, event) }
+            if let sameLossIndex {
+                mergedReports[sameLossIndex].waiting += report.waitingPublishes
+            } else {
+                mergedReports.append((event, report.waitingPublishes))
+            }
+        }
+        return mergedReports
+    }
+
+    private static func leader(ofQueueIn event: ClusterTimeline.Event, among queues: [ClusterTimeline.Queue]) -> String?
+    {
+        queues.first { $0.name.exact == event.queue.exact && $0.vhost.exact == event.vhost.exact }?.leader
+    }
+
+    /// Whether two events report the same loss of the same leader.
+    private static func isSameLeaderLoss(_ earlier: ClusterTimeline.Event, _ event: ClusterTimeline.Event) -> Bool {
+        guard event.kind == .leaderLost, earlier.kind == .leaderLost else { return false }
+        let isSameLeader =
+            earlier.hasSameQueue(as: event) && earlier.node == event.node && earlier.term == event.term
+        return isSameLeader && event.at - earlier.at < sameLossMilliseconds
+    }
+
     /// Derives `available` and `unavailable` events for unreplicated classic queues from the events of their home node.
     private static func consequences(
         of events: [ClusterTimeline.Event], for queues: [ClusterTimeline.Queue]
@@ -153,21 +172,26 @@ extension RunningCluster: TimelineRecording {
         let unreplicatedQueues = queues.filter { $0.type == .classic && $0.members.count == 1 }
         return unreplicatedQueues.flatMap { queue in
             let homeNodeEvents = events.filter { $0.node == queue.members.first }
-            return homeNodeEvents.compactMap { event -> ClusterTimeline.Event? in
-                var consequence = ClusterTimeline.Event(
-                    at: event.at, kind: .available, node: event.node, vhost: queue.vhost, queue: queue.name)
-                switch event.kind {
-                case .nodeDown, .minority:
-                    consequence.kind = .unavailable
-                    consequence.text = "404 until it returns"
-                case .nodeServing: break
-                // A resumed node serves at once, without an event `nodeServing`.
-                case .nodeUp where event.fault == .node(event.node, .resume): break
-                default: return nil
-                }
-                return consequence
-            }
+            return homeNodeEvents.compactMap { consequence(of: $0, for: queue) }
         }
+    }
+
+    /// What an event of a queue's home node means for the queue; nil if its availability does not change.
+    private static func consequence(of event: ClusterTimeline.Event, for queue: ClusterTimeline.Queue)
+        -> ClusterTimeline.Event?
+    {
+        var consequence = ClusterTimeline.Event(
+            at: event.at, kind: .available, node: event.node, vhost: queue.vhost, queue: queue.name)
+        switch event.kind {
+        case .nodeDown, .minority:
+            consequence.kind = .unavailable
+            consequence.text = "404 until it returns"
+        case .nodeServing: break
+        // A resumed node serves at once, without an event `nodeServing`.
+        case .nodeUp where event.fault == .node(event.node, .resume): break
+        default: return nil
+        }
+        return consequence
     }
 
     /// Reports of a lost leader that are less than this far apart refer to the same loss.
@@ -188,6 +212,14 @@ extension ClusterTimeline.Event {
 }
 
 extension ClusterTimeline.Queue {
+    /// Leaves out the time before the queue was watched, because zeros would say that nothing was confirmed.
+    fileprivate mutating func dropConfirms(before watchStart: Instant, timelineStart: Instant) {
+        let queueStart = max(timelineStart, TimelineReading.start(from: watchStart))
+        start = queueStart.milliseconds
+        let unwatchedBuckets = Int(queueStart.milliseconds(since: timelineStart)) / ClusterTimeline.bucketMilliseconds
+        confirms = Array(confirms.dropFirst(unwatchedBuckets))
+    }
+
     /// Adds the confirms of another node.
     fileprivate mutating func add(_ counts: [Int]) {
         if confirms.isEmpty { return confirms = counts }

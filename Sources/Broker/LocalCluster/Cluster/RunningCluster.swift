@@ -93,25 +93,7 @@ package final class RunningCluster: Sendable {
                 try await cluster.begin(node, progress: progress)
             }
             try cluster.checkMajority()
-        } catch {
-            try? await cluster.stop()
-            throw error
-        }
-        // Wait until each node has opened its ports or has failed.
-        await cluster.changes.wait {
-            cluster.nodes.allSatisfy {
-                $0.state.isListening || $0.state.listenFailure != nil || $0.state.phase == .dead
-            }
-        }
-        if let failedNode = cluster.nodes.first(where: { !$0.state.isListening }) {
-            let failure = failedNode.state.listenFailure
-            let port = failedNode.ports[0].reserved
-            try? await cluster.stop()
-            throw failure
-                ?? ListenError(
-                    host: port.host, port: port.port, isTaken: false, reason: "the node has ended: its disk has failed")
-        }
-        do {
+            try await cluster.waitUntilListening()
             try cluster.directory.noteBeginning()
         } catch {
             try? await cluster.stop()
@@ -119,6 +101,19 @@ package final class RunningCluster: Sendable {
         }
         cluster.hasStarted.withLock { $0 = true }
         return cluster
+    }
+
+    /// Waits until each node has opened its ports or has failed.
+    /// - Throws: `ListenError` for the first node that has failed.
+    private func waitUntilListening() async throws {
+        await changes.wait {
+            nodes.allSatisfy { $0.state.isListening || $0.state.listenFailure != nil || $0.state.phase == .dead }
+        }
+        guard let failedNode = nodes.first(where: { !$0.state.isListening }) else { return }
+        if let failure = failedNode.state.listenFailure { throw failure }
+        let port = failedNode.ports[0].reserved
+        throw ListenError(
+            host: port.host, port: port.port, isTaken: false, reason: "the node has ended: its disk has failed")
     }
 
     /// Throws if half of the nodes or more have lost the cluster's metadata. They cannot vote, so the others would wait
@@ -159,16 +154,20 @@ package final class RunningCluster: Sendable {
     private func nodeChanged(_ node: LocalNode, _ before: LocalNode.View, _ now: LocalNode.View) {
         if let failure = now.listenFailure, failure != before.listenFailure { trouble("\(node.name): \(failure)") }
         if !hasStopped.withLock({ $0 }), now.phase == .running {
-            if before.phase == .dead {
-                timeline.note(.nodeUp, node.name, isInjected: hasStarted.withLock { $0 }, text: "started")
-            }
-            if now.isServing, !before.isServing {
-                let isFirst = nodesThatHaveServed.withLock { $0.insert(node.name).inserted }
-                timeline.note(.nodeServing, node.name, text: isFirst ? "accepts clients" : "")
-            }
-            if before.isServing, !now.isServing, now.isInMinority { timeline.note(.minority, node.name) }
+            recordInTimeline(changeOf: node, from: before, to: now)
         }
         changes.fire()
+    }
+
+    private func recordInTimeline(changeOf node: LocalNode, from before: LocalNode.View, to now: LocalNode.View) {
+        if before.phase == .dead {
+            timeline.note(.nodeUp, node.name, isInjected: hasStarted.withLock { $0 }, text: "started")
+        }
+        if now.isServing, !before.isServing {
+            let isFirst = nodesThatHaveServed.withLock { $0.insert(node.name).inserted }
+            timeline.note(.nodeServing, node.name, text: isFirst ? "accepts clients" : "")
+        }
+        if before.isServing, !now.isServing, now.isInMinority { timeline.note(.minority, node.name) }
     }
 
     /// Ends a node whose disk has failed: it cannot take part in the cluster any more.

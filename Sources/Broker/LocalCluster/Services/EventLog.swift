@@ -67,7 +67,14 @@ package final class EventLog: Sendable {
     package func note(_ event: BrokerEvent, of node: String) {
         guard logger.logLevel <= event.level.level else { return }
         let nodeEvent = NodeEvent(event: event, node: node)
-        let (startsInterval, isNew) = counts.withLock { counts in
+        let (startsInterval, isNew) = count(nodeEvent)
+        if isNew { queue.async { self.write(nodeEvent) } }
+        if startsInterval { queue.asyncAfter(deadline: .now() + Self.summaryInterval) { self.writeCounts() } }
+    }
+
+    /// Counts an event. Returns whether it is the first of a summary interval, and whether it must be written now.
+    private func count(_ nodeEvent: NodeEvent) -> (startsInterval: Bool, isNew: Bool) {
+        counts.withLock { counts in
             let startsInterval = counts.repeats.isEmpty && counts.unwrittenEvents == 0
             if let count = counts.repeats[nodeEvent] {
                 counts.repeats[nodeEvent] = count + 1
@@ -80,8 +87,6 @@ package final class EventLog: Sendable {
             counts.repeats[nodeEvent] = 0
             return (startsInterval, true)
         }
-        if isNew { queue.async { self.write(nodeEvent) } }
-        if startsInterval { queue.asyncAfter(deadline: .now() + Self.summaryInterval) { self.writeCounts() } }
     }
 
     /// Writes a line regardless of the limit on events. Use this only for lines that no client can cause.

@@ -18,13 +18,27 @@ extension RunningServices {
             let broker = try await RunningBroker.start(
                 node, host: options.host, port: options.port, amqps: options.amqps, data: options.data,
                 progress: progress)
-            return try await manage(broker, host: options.host, ports, management)
+            return try await startManagement(of: broker, host: options.host, ports, management)
         }
-        // A node that is down keeps its port, so reserve all ports before any node starts.
-        let reservations = try ports.management.map {
+        let reservations = try reserveManagementPorts(ports, options)
+        let cluster = try await RunningCluster.start(options, template: node, trouble: trouble, progress: progress)
+        return try await startManagement(of: cluster, on: reservations, management, trouble: trouble)
+    }
+
+    /// Reserves all management ports before any node starts, because a node that is down keeps its port.
+    private static func reserveManagementPorts(_ ports: BrokerPorts, _ options: ClusterOptions) throws -> [(
+        ports: [ReservedPort], isEncrypted: Bool
+    )] {
+        try ports.management.map {
             (ports: try reserve($0.port, options), isEncrypted: $0.isEncrypted)
         }
-        let cluster = try await RunningCluster.start(options, template: node, trouble: trouble, progress: progress)
+    }
+
+    /// Opens the management API of a cluster's nodes. Stops the cluster if that fails.
+    private static func startManagement(
+        of cluster: RunningCluster, on reservations: [(ports: [ReservedPort], isEncrypted: Bool)],
+        _ management: ManagementSettings, trouble: @escaping @Sendable (String) -> Void
+    ) async throws -> RunningServices {
         guard !reservations.isEmpty else { return RunningServices(cluster) }
         let nodes = reservations.flatMap { ports, isEncrypted in
             ports.enumerated().map { index, port in
@@ -67,8 +81,8 @@ extension RunningServices {
         }
     }
 
-    private static func manage(
-        _ broker: RunningBroker, host: String, _ ports: BrokerPorts, _ settings: ManagementSettings
+    private static func startManagement(
+        of broker: RunningBroker, host: String, _ ports: BrokerPorts, _ settings: ManagementSettings
     ) async throws -> RunningServices {
         var listeners: [ManagementListener] = []
         do {

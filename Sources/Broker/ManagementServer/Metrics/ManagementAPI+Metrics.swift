@@ -35,6 +35,15 @@ extension ManagementAPI {
             let status = Metric<VhostInfo>("vhost_status", "1 if the node serves the vhost") { _ in isServing ? 1 : 0 }
             text.add([status], of: try await endpoint.vhosts(), prefix: prefix) { ["vhost": $0.name] }
         }
+        let metrics = try await exchangeMetrics(in: families)
+        guard !metrics.isEmpty else { return }
+        let exchanges = try await all(endpoint.exchanges, vhost: nil).filter { !$0.name.isEmpty && $0.internal != true }
+        text.add(metrics, of: exchanges, prefix: prefix) {
+            ["vhost": $0.vhost, "exchange": $0.name, "type": $0.type ?? ""]
+        }
+    }
+
+    private func exchangeMetrics(in families: [String]) async throws -> [Metric<ExchangeInfo>] {
         var metrics: [Metric<ExchangeInfo>] = []
         if families.contains("exchange_bindings") {
             let counts = Dictionary(
@@ -43,11 +52,7 @@ extension ManagementAPI {
             metrics.append(Metric("exchange_bindings", "Bindings from the exchange") { counts[$0.id] ?? 0 })
         }
         if families.contains("exchange_names") { metrics.append(Metric("exchange_name", "Always 1") { _ in 1 }) }
-        guard !metrics.isEmpty else { return }
-        let exchanges = try await all(endpoint.exchanges, vhost: nil).filter { !$0.name.isEmpty && $0.internal != true }
-        text.add(metrics, of: exchanges, prefix: prefix) {
-            ["vhost": $0.vhost, "exchange": $0.name, "type": $0.type ?? ""]
-        }
+        return metrics
     }
 }
 
@@ -106,6 +111,11 @@ private struct Scrape {
             text.add(All.totals, of: [figures], prefix: prefix) { _ in [:] }
             text.add(All.global, of: [figures], prefix: prefix) { _ in ["protocol": "amqp091"] }
         }
+        addVersionsAndNames(of: figures, to: &text)
+        return text
+    }
+
+    private func addVersionsAndNames(of figures: NodeFigures, to text: inout MetricsText) {
         text.add([Metric("build_info", "Versions") { _ in 1 }], of: [figures.overview], prefix: "rabbitmq_") {
             [
                 "product_name": $0.productName ?? "", "product_version": $0.productVersion ?? "",
@@ -115,7 +125,6 @@ private struct Scrape {
         text.add([Metric("identity_info", "Names") { _ in 1 }], of: [figures.overview], prefix: "rabbitmq_") {
             ["rabbitmq_node": $0.node ?? "", "rabbitmq_cluster": $0.clusterName ?? ""]
         }
-        return text
     }
 }
 

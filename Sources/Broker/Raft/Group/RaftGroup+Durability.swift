@@ -50,14 +50,8 @@ extension RaftGroup {
         let firstChangedIndex = firstUnwritten ?? log.last.index + 1
         // A write from index 1 replaces the whole stored log.
         let firstIndex = isLogResetUnwritten ? 1 : firstChangedIndex
-        var hardState: HardState?
-        if isHardStateUnwritten {
-            hardState = HardState(term: term, vote: vote)
-            #if PLANTED_FAULTS
-                if plantedFault == .forgetVote { hardState = HardState(term: term, vote: nil) }
-            #endif
-            hardStateTicket = lastTicket
-        }
+        let hardState = isHardStateUnwritten ? hardStateToWrite : nil
+        if isHardStateUnwritten { hardStateTicket = lastTicket }
         output.writes.append(
             RaftWrite(
                 group: id, ticket: lastTicket, hardState: hardState, firstIndex: firstIndex,
@@ -67,6 +61,13 @@ extension RaftGroup {
         isHardStateUnwritten = false
         isLogResetUnwritten = false
         firstUnwritten = nil
+    }
+
+    private var hardStateToWrite: HardState {
+        #if PLANTED_FAULTS
+            if plantedFault == .forgetVote { return HardState(term: term, vote: nil) }
+        #endif
+        return HardState(term: term, vote: vote)
     }
 
     /// Whether there are changes that no write contains.
@@ -142,7 +143,7 @@ extension RaftGroup {
 
     /// Gives out committed entries to be applied, a limited number at a time.
     mutating func apply(into output: inout RaftOutput) {
-        guard appliedIndex < commitIndex, incoming?.isComplete != true, !isApplyingHeld else { return }
+        guard appliedIndex < commitIndex, !isInstallingSnapshot, !isApplyingHeld else { return }
         let lastIndex = min(commitIndex, appliedIndex + UInt64(settings.maxApplyEntries))
         let start = output.entries.count
         for index in appliedIndex + 1...lastIndex {

@@ -10,7 +10,7 @@ extension RaftGroup {
         guard mayStand else { return retire(now: now, into: &output) }
         // Do not stand for election while a snapshot is being installed, because the log is about to be replaced and
         // does not show what this member has. The election timer is set again afterwards.
-        guard incoming?.isComplete != true, term < RaftBounds.max - 1 else { return electionDeadline = nil }
+        guard !isInstallingSnapshot, term < RaftBounds.max - 1 else { return electionDeadline = nil }
         awaitElection(now: now)
         // A member that stands for election no longer trusts the leader it knew.
         if kind == .preVote { setLeader(nil, into: &output) }
@@ -131,15 +131,20 @@ extension RaftGroup {
         uncommittedBytes = 0
         round = 0
         isRoundUnsent = false
+        resetProgress()
+        // Entries of earlier terms commit only together with one of the leader's own term (Raft §5.4.2, §8).
+        termStart = appendTermStart()
+        updateQuorumDeadline(now: now)
+    }
+
+    /// Starts tracking every other member, on the assumption that its log is as long as this leader's.
+    private mutating func resetProgress() {
         let next = log.last.index + 1
         let peers = (membership.voters + membership.learners).filter { $0 != member }
         progress = peers.sorted().map {
             Progress(
                 member: $0, isVoter: membership.isVoter($0), isUp: upNodes.contains($0.node), next: next)
         }
-        // Entries of earlier terms commit only together with one of the leader's own term (Raft §5.4.2, §8).
-        termStart = appendTermStart()
-        updateQuorumDeadline(now: now)
     }
 
     /// Stops leading.

@@ -8,7 +8,7 @@ extension RaftGroup {
         leaderRound = max(leaderRound, append.round)
         // The log takes no entries while a snapshot is about to replace it. The leader still gets an answer, so that it
         // knows that this member is there.
-        if incoming?.isComplete == true {
+        if isInstallingSnapshot {
             if append.entries.isEmpty { isReplyDue = true }
             return
         }
@@ -20,6 +20,11 @@ extension RaftGroup {
             return refuse(append, to: sender, into: &output)
         }
         guard accept(append.entries) else { return }
+        advance(afterAccepting: append)
+    }
+
+    /// Advances the verified index and the commit index after an append was accepted, and schedules the reply.
+    private mutating func advance(afterAccepting append: Append) {
         let lastSentIndex = append.previous.index + UInt64(append.entries.count)
         #if PLANTED_FAULTS
             if plantedFault == .truncateCommitted, lastSentIndex < log.last.index {

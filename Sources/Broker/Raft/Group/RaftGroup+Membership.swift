@@ -59,7 +59,11 @@ extension RaftGroup {
             guard let leavesAt = peer.leavesAt else { return false }
             return !peer.isUp || peer.knownCommit >= removalIndex || leavesAt <= now
         }
-        guard !membership.contains(member) else { return }
+        if !membership.contains(member) { handOver(afterRemovalAt: removalIndex, now: now, into: &output) }
+    }
+
+    /// Makes a removed leader step down, and asks the voter with the most entries to take over.
+    private mutating func handOver(afterRemovalAt removalIndex: UInt64, now: UInt64, into output: inout RaftOutput) {
         // This leader was removed. It keeps leading until a majority knows that the removal is committed, because that
         // majority can then elect a new leader, which informs the remaining members.
         let informedVoters = progress.count { $0.isVoter && $0.knownCommit >= removalIndex }

@@ -71,7 +71,7 @@ extension RaftGroup {
             while progress[peer].next <= log.last.index, hasRoom(progress[peer].inflight) {
                 sendAppend(peer, isBare: false, batch: &batch, now: now, into: &output)
             }
-            let isCommitUpdateDue = noticeDeadline.map { $0 <= now } ?? true
+            let isCommitUpdateDue = if let noticeDeadline { noticeDeadline <= now } else { true }
             if progress[peer].sentCommit < commitIndex, isCommitUpdateDue {
                 sendAppend(peer, isBare: true, batch: &batch, now: now, into: &output)
             }
@@ -147,14 +147,7 @@ extension RaftGroup {
     mutating func receive(_ refusal: AppendRefusal, from peer: MemberID, now: UInt64) {
         guard role == .leader, let peer = progressIndex(of: peer), refusal.round <= round else { return }
         heard(peer, round: refusal.round, now: now)
-        // A refusal is stale if it answers an append that the leader has since moved past.
-        let isStale =
-            switch progress[peer].state {
-            case .probe: refusal.previousIndex != progress[peer].next - 1
-            case .replicate: refusal.previousIndex <= progress[peer].match
-            case .snapshot: true
-            }
-        guard !isStale else { return }
+        guard !isStale(refusal, from: peer) else { return }
         // The peer lacks entries that it has acknowledged, so its disk has lost them. Raft assumes that this never
         // happens, but without the reset such a peer would never catch up. If the refusal is merely late, a lower
         // `match` does no harm.
@@ -163,6 +156,15 @@ extension RaftGroup {
         let next = min(hint.index + 1, refusal.previousIndex)
         progress[peer].probe(from: max(next, progress[peer].match + 1), isBare: false)
         progress[peer].retryAt = nil
+    }
+
+    /// Whether a refusal answers an append that the leader has since moved past.
+    private func isStale(_ refusal: AppendRefusal, from peer: Int) -> Bool {
+        switch progress[peer].state {
+        case .probe: refusal.previousIndex != progress[peer].next - 1
+        case .replicate: refusal.previousIndex <= progress[peer].match
+        case .snapshot: true
+        }
     }
 
     /// Whether the leader expects no more replies from a peer: the peer has all entries, knows the commit index and, if
@@ -187,6 +189,18 @@ extension RaftGroup {
 
     /// Advances the commit index to the last entry of this term that is durable on a majority (Raft §5.3, §5.4.2).
     mutating func advanceCommit(now: UInt64) {
+        let newCommitIndex = highestIndexOnMajority()
+        guard newCommitIndex > commitIndex else { return }
+        subtractCommittedBytes(through: newCommitIndex)
+        commitIndex = newCommitIndex
+        if settings.commitNoticeDelay > 0, noticeDeadline == nil {
+            noticeDeadline = now + settings.commitNoticeDelay
+        }
+        needsFlush = true
+    }
+
+    /// The highest index that may be committed now; `commitIndex` if there is no higher one.
+    private func highestIndexOnMajority() -> UInt64 {
         let ownIndex = ownCountedIndex
         let isOwnCounted = isVoter
         var newCommitIndex = commitIndex
@@ -194,18 +208,16 @@ extension RaftGroup {
         for peer in progress where peer.isVoter {
             raiseIfOnMajority(peer.match, own: isOwnCounted ? ownIndex : 0, best: &newCommitIndex)
         }
-        guard newCommitIndex > commitIndex else { return }
+        return newCommitIndex
+    }
+
+    private mutating func subtractCommittedBytes(through newCommitIndex: UInt64) {
         // `uncommittedBytes` counts only entries of this leader's term.
         for index in (commitIndex + 1...newCommitIndex).reversed() {
             let entry = log[index]
             guard entry.term == term else { break }
             uncommittedBytes = max(0, uncommittedBytes - entry.size)
         }
-        commitIndex = newCommitIndex
-        if settings.commitNoticeDelay > 0, noticeDeadline == nil {
-            noticeDeadline = now + settings.commitNoticeDelay
-        }
-        needsFlush = true
     }
 
     /// The highest index for which the leader counts itself towards a majority, which is the last one on its disk.

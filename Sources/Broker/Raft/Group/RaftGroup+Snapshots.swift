@@ -133,6 +133,9 @@ extension RaftGroup {
 
     // MARK: Receiving
 
+    /// Whether all pieces of a snapshot have arrived, and the owner is still installing it.
+    var isInstallingSnapshot: Bool { incoming?.isComplete ?? false }
+
     mutating func receive(_ chunk: SnapshotChunk, from sender: MemberID, now: UInt64, into output: inout RaftOutput) {
         guard role != .leader, leader == nil || leader == sender else { return }
         follow(sender, now: now, into: &output)
@@ -146,11 +149,18 @@ extension RaftGroup {
         if let current = incoming, current.isComplete {
             return reply(to: sender, chunk, nextOffset: current.nextOffset, isComplete: true, into: &output)
         }
+        continueTransfer(with: chunk, from: sender, into: &output)
+    }
+
+    /// Passes a piece to the owner if it is the next one, and tells the leader which piece is needed now.
+    private mutating func continueTransfer(
+        with chunk: SnapshotChunk, from sender: MemberID, into output: inout RaftOutput
+    ) {
         // A piece at offset 0 always restarts the transfer, because the leader may have forgotten what it sent before.
-        let isOtherTransfer = incoming.map { $0.mark != chunk.mark || $0.from != sender || $0.term != term } ?? true
+        let isSameTransfer = incoming?.mark == chunk.mark && incoming?.from == sender && incoming?.term == term
         if chunk.offset == 0 {
             incoming = IncomingSnapshot(mark: chunk.mark, from: sender, term: term)
-        } else if isOtherTransfer {
+        } else if !isSameTransfer {
             // The earlier pieces of this snapshot are missing, so ask the leader to start again.
             return reply(to: sender, chunk, nextOffset: 0, isComplete: false, into: &output)
         }
@@ -184,21 +194,9 @@ extension RaftGroup {
         needsFlush = true
         let index = mark.position.index
         if log.contains(mark.position) {
-            log.drop(through: index)
-            memberships.drop(below: index)
-            if let first = firstUnwritten, first <= index {
-                // Some of the dropped entries were never written, so the stored log may have stale entries at their
-                // indices and must be replaced.
-                firstUnwritten = index < log.last.index ? index + 1 : nil
-                isLogResetUnwritten = true
-            }
+            dropInstalledEntries(through: index)
         } else {
-            // The log contradicts the snapshot, or is too short (Raft §7).
-            truncate(from: log.base.index + 1)
-            log.reset(to: mark.position)
-            memberships = MembershipHistory(mark.membership, at: index)
-            firstUnwritten = nil
-            isLogResetUnwritten = true
+            replaceLog(with: mark)
         }
         snapshot = mark
         if mark.membership.contains(member) { isMemberApplied = true }
@@ -209,5 +207,26 @@ extension RaftGroup {
         isReplyDue = true
         isReplyOwed = true
         updateElectionTimer(now: now)
+    }
+
+    /// Drops the entries that an installed snapshot covers, and keeps the later ones.
+    private mutating func dropInstalledEntries(through index: UInt64) {
+        log.drop(through: index)
+        memberships.drop(below: index)
+        if let first = firstUnwritten, first <= index {
+            // Some of the dropped entries were never written, so the stored log may have stale entries at their
+            // indices and must be replaced.
+            firstUnwritten = index < log.last.index ? index + 1 : nil
+            isLogResetUnwritten = true
+        }
+    }
+
+    /// Discards the whole log, because it contradicts an installed snapshot or is too short (Raft §7).
+    private mutating func replaceLog(with mark: SnapshotMark) {
+        truncate(from: log.base.index + 1)
+        log.reset(to: mark.position)
+        memberships = MembershipHistory(mark.membership, at: mark.position.index)
+        firstUnwritten = nil
+        isLogResetUnwritten = true
     }
 }

@@ -51,9 +51,10 @@ package struct StoredState: Sendable {
 
     /// Whether the snapshot has replaced the entries: they contradict it, or end before it (Raft §7).
     var isReplaced: Bool {
+        guard let lastEntry = entries.last else { return false }
         let base = snapshot.position
         let contradictsSnapshot = entries.contains { $0.index == base.index && $0.term != base.term }
-        let endsBeforeSnapshot = entries.last.map { $0.index < base.index } ?? false
+        let endsBeforeSnapshot = lastEntry.index < base.index
         return contradictsSnapshot || endsBeforeSnapshot
     }
 

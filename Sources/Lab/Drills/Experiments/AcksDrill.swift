@@ -1,3 +1,4 @@
+internal import WarrenAMQP
 internal import WarrenAMQPClient
 internal import WarrenManagementModel
 
@@ -16,13 +17,13 @@ struct AcksDrill {
             "With automatic acks, a crashed consumer loses every message it held.",
             did:
                 "Let a consumer receive from \(Self.count.grouped) messages with a prefetch of \(Self.prefetch), and closed "
-                + "its socket before it processed one.", automatic)
+                + "its socket before it processed one.", checkAutomaticAcks)
         try await bench.check(
             "With manual acks, every message it held comes back, marked as redelivered.",
-            did: "Did the same with a consumer that had acknowledged \(Self.processed).", manual)
+            did: "Did the same with a consumer that had acknowledged \(Self.processed).", checkManualAcks)
         try await bench.check(
             "A consumer that does not acknowledge in time loses its channel, not its messages.",
-            did: "Held 10 deliveries without an ack.", timeout)
+            did: "Held 10 deliveries without an ack.", checkAckTimeout)
     }
 
     private func declareFilledQueue(_ name: String, with count: Int) async throws -> String {
@@ -31,7 +32,7 @@ struct AcksDrill {
         return queue
     }
 
-    private func automatic() async throws -> Outcome {
+    private func checkAutomaticAcks() async throws -> Outcome {
         let queue = try await declareFilledQueue("automatic", with: Self.count)
         let consumer = try await bench.connect(to: bench.first)
         try await consumer.consume(queue, prefetch: Self.prefetch, acks: .automatic)
@@ -47,8 +48,20 @@ struct AcksDrill {
             figures: ["lost": lostCount])
     }
 
-    private func manual() async throws -> Outcome {
+    private func checkManualAcks() async throws -> Outcome {
         let queue = try await declareFilledQueue("manual", with: Self.count)
+        let held = try await consumeSomeAndCrash(queue)
+        let received = try await redeliveries(of: queue, expected: Self.count - Self.processed)
+        let lostCount = Set(Self.processed..<Self.count).subtracting(received.map(\.number)).count
+        let redeliveredNumbers = Set(received.filter(\.isRedelivered).map(\.number))
+        return Outcome(
+            holds: lostCount == 0 && redeliveredNumbers == held,
+            "It held \(held.count). The next consumer got \(received.count), \(redeliveredNumbers.count) of them marked; \(lostCount) were lost.",
+            figures: ["lost": lostCount, "redelivered": redeliveredNumbers.count])
+    }
+
+    /// Lets a consumer acknowledge `processed` messages and crash. Returns the numbers of the messages that it held.
+    private func consumeSomeAndCrash(_ queue: String) async throws -> Set<Int> {
         let consumer = try await bench.connect(to: bench.first)
         try await consumer.consume(queue, prefetch: Self.prefetch, acks: .byHand)
         for _ in 0..<Self.processed / Self.prefetch {
@@ -58,13 +71,7 @@ struct AcksDrill {
         let held = Set(
             try await consumer.takeDeliveries(atLeast: Self.prefetch, waitingFor: "a full prefetch").map(\.number))
         await consumer.crash()
-        let received = try await redeliveries(of: queue, expected: Self.count - Self.processed)
-        let lostCount = Set(Self.processed..<Self.count).subtracting(received.map(\.number)).count
-        let redeliveredNumbers = Set(received.filter(\.isRedelivered).map(\.number))
-        return Outcome(
-            holds: lostCount == 0 && redeliveredNumbers == held,
-            "It held \(held.count). The next consumer got \(received.count), \(redeliveredNumbers.count) of them marked; \(lostCount) were lost.",
-            figures: ["lost": lostCount, "redelivered": redeliveredNumbers.count])
+        return held
     }
 
     /// Returns the deliveries that a new consumer receives from the queue.
@@ -75,7 +82,7 @@ struct AcksDrill {
         return try await nextConsumer.takeDeliveries(atLeast: count, waitingFor: "the messages of the queue")
     }
 
-    private func timeout() async throws -> Outcome {
+    private func checkAckTimeout() async throws -> Outcome {
         guard let limit = bench.target.ackTimeout else {
             throw DrillError.skipped(
                 "the timeout is a broker setting, usually 30 minutes; use the embedded cluster to test it")
@@ -89,7 +96,7 @@ struct AcksDrill {
         guard case .refused(let code, _)? = consumer.end else { throw consumer.end ?? .disconnected }
         let redeliveredCount = try await redeliveries(of: queue, expected: 10).count(where: \.isRedelivered)
         return Outcome(
-            holds: code == 406 && waited >= limit && redeliveredCount == 10,
+            holds: code == ReplyCode.preconditionFailed.rawValue && waited >= limit && redeliveredCount == 10,
             "With a limit of \(limit.words) the broker closed the channel after \(waited.words) (\(code)); \(redeliveredCount) came "
                 + "back, marked.", figures: ["waited_ms": waited.milliseconds.whole, "redelivered": redeliveredCount])
     }

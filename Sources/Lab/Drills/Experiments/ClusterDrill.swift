@@ -19,7 +19,7 @@ struct ClusterDrill {
             did:
                 "Had \(Self.count) messages confirmed, \(bench.crashed) the queue's node, published through another one, "
                 + "and started it again.",
-            needs: [.nodes(3), .crashes], isMain: true, homeLost)
+            needs: [.nodes(3), .crashes], isMain: true, checkLossOfHomeNode)
     }
 
     private func checkQueuesAreKnown() async throws -> Outcome {
@@ -55,7 +55,7 @@ struct ClusterDrill {
         }
     }
 
-    private func homeLost() async throws -> Outcome {
+    private func checkLossOfHomeNode() async throws -> Outcome {
         let queue = try await bench.declareQueue("home", on: bench.last)
         let home = try await bench.home(of: queue, declaredOn: bench.last)
         let exchange = try await bench.declareExchange("home", to: [queue])

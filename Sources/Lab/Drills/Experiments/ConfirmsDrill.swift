@@ -11,43 +11,31 @@ struct ConfirmsDrill {
             "A message is confirmed only when all its queues have it.",
             did:
                 "Published 100 transient and 100 persistent messages one by one to two queues, and counted after each confirm.",
-            queued)
+            checkConfirmFollowsEnqueue)
         try await bench.check(
             "A persistent message is confirmed only when it is written.",
             did: "Published with confirms, \(bench.crashed) the queue's node meanwhile, and started it again.",
-            needs: [.crashes], stored)
+            needs: [.crashes], checkConfirmFollowsWrite)
         try await bench.check(
             "A queue that refuses a message answers with a nack.",
-            did: "Published 15 messages to a queue limited to 10 (overflow reject-publish).", refusal)
+            did: "Published 15 messages to a queue limited to 10 (overflow reject-publish).", checkNacks)
         try await bench.check(
             "A message that reaches no queue is confirmed too; only mandatory brings it back.",
-            did: "Published 10 messages without mandatory and 10 with it to an exchange without bindings.", unroutable)
+            did: "Published 10 messages without mandatory and 10 with it to an exchange without bindings.",
+            checkUnroutableMessages)
         try await bench.check(
             "A publisher that resends unconfirmed messages loses nothing, but may create duplicates.",
-            did: "Cut the publisher's connection five times while confirms were under way.", resending)
+            did: "Cut the publisher's connection five times while confirms were under way.", checkResending)
         try await bench.check(
             "What does waiting for confirms cost?",
-            did: "Measured persistent messages per second with three ways to wait for confirms.", rates)
+            did: "Measured persistent messages per second with three ways to wait for confirms.", measureRates)
     }
 
-    private func queued() async throws -> Outcome {
-        let queues = [
-            try await bench.declareQueue("near", on: bench.first), try await bench.declareQueue("far", on: bench.last),
-        ]
-        let exchange = try await bench.declareExchange("both", to: queues)
-        let client = try await bench.publisher(at: bench.first)
-        let witness = try await bench.connect(to: bench.last)
-        var earlyConfirms = 0
-        var waits: [Duration] = []
-        for number in 0..<200 {
-            let answers = try await client.publishAndWait(
-                [number], to: .init(exchange: exchange, isPersistent: number >= 100))
-            waits += answers.map(\.waited)
-            // Numbers start at 0, so each queue must hold `number + 1` messages by now.
-            for queue in queues where try await witness.count(queue) <= number { earlyConfirms += 1 }
-        }
-        let transientMedian = waits[..<100].sorted()[50]
-        let persistentMedian = waits[100...].sorted()[50]
+    private func checkConfirmFollowsEnqueue() async throws -> Outcome {
+        let perKind = 100
+        let (earlyConfirms, waits) = try await publishOneByOne(countPerKind: perKind)
+        let transientMedian = waits[..<perKind].sorted()[perKind / 2]
+        let persistentMedian = waits[perKind...].sorted()[perKind / 2]
         var outcome = Outcome(
             holds: earlyConfirms == 0,
             "\(earlyConfirms) confirms came before the message was in a queue. The median confirm took "
@@ -58,7 +46,28 @@ struct ConfirmsDrill {
         return outcome
     }
 
-    private func stored() async throws -> Outcome {
+    /// Publishes transient and then persistent messages to two queues. Returns how often a queue lacked a message
+    /// that was already confirmed, and how long each confirm took.
+    private func publishOneByOne(countPerKind: Int) async throws -> (earlyConfirms: Int, waits: [Duration]) {
+        let queues = [
+            try await bench.declareQueue("near", on: bench.first), try await bench.declareQueue("far", on: bench.last),
+        ]
+        let exchange = try await bench.declareExchange("both", to: queues)
+        let client = try await bench.publisher(at: bench.first)
+        let witness = try await bench.connect(to: bench.last)
+        var earlyConfirms = 0
+        var waits: [Duration] = []
+        for number in 0..<2 * countPerKind {
+            let answers = try await client.publishAndWait(
+                [number], to: .init(exchange: exchange, isPersistent: number >= countPerKind))
+            waits += answers.map(\.waited)
+            // Numbers start at 0, so each queue must hold `number + 1` messages by now.
+            for queue in queues where try await witness.count(queue) <= number { earlyConfirms += 1 }
+        }
+        return (earlyConfirms, waits)
+    }
+
+    private func checkConfirmFollowsWrite() async throws -> Outcome {
         let queue = try await bench.declareQueue("stored", on: bench.last)
         let home = try await bench.home(of: queue, declaredOn: bench.last)
         let traffic = Traffic(bench, queue: queue)
@@ -79,7 +88,7 @@ struct ConfirmsDrill {
             figures: ["confirmed": confirmedBeforeCrash, "lost": lost])
     }
 
-    private func refusal() async throws -> Outcome {
+    private func checkNacks() async throws -> Outcome {
         let limit: FieldTable = ["x-max-length": .int32(10), "x-overflow": .string("reject-publish")]
         let queue = try await bench.declareQueue("full", on: bench.first, FieldTable.classic.with(limit))
         let client = try await bench.publisher(at: bench.first)
@@ -90,7 +99,7 @@ struct ConfirmsDrill {
             "\(answers.confirmed) acks and \(answers.refused) nacks came; the queue has \(count) messages.")
     }
 
-    private func unroutable() async throws -> Outcome {
+    private func checkUnroutableMessages() async throws -> Outcome {
         let exchange = try await bench.declareExchange("unbound", to: [])
         let client = try await bench.publisher(at: bench.first)
         let plainAnswers = try await client.publishAndWait(0..<10, to: .init(exchange: exchange, isMandatory: false))
@@ -101,7 +110,7 @@ struct ConfirmsDrill {
                 + "came back before their confirm.")
     }
 
-    private func resending() async throws -> Outcome {
+    private func checkResending() async throws -> Outcome {
         let traffic = Traffic(bench, queue: try await bench.declareQueue("resent", on: bench.first))
         try await traffic.run(publishers: [bench.first]) {
             for _ in 0..<5 {
@@ -119,7 +128,7 @@ struct ConfirmsDrill {
             ])
     }
 
-    private func rates() async throws -> Outcome {
+    private func measureRates() async throws -> Outcome {
         let ways: [(title: String, key: String, rate: Double)] = [
             ("one by one", "single", try await bench.rate(confirmingBatchesOf: 1)),
             ("batches of 100", "batches", try await bench.rate(confirmingBatchesOf: 100)),

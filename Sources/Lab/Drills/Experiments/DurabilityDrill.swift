@@ -15,10 +15,11 @@ struct DurabilityDrill {
             "A message survives a restart if it is persistent and its queue is durable.",
             did:
                 "Had \(Self.count) messages confirmed in each of 8 cases, \(bench.crashed) each given node, and started them again.",
-            needs: [.crashes], isMain: true, restart)
+            needs: [.crashes], isMain: true, checkRestart)
         try await bench.check(
             "A durable queue drops confirmed messages by its own rules, unless a dead-letter queue takes them.",
-            did: "Had \(Self.count) persistent messages confirmed in durable queues with different settings.", rules)
+            did: "Had \(Self.count) persistent messages confirmed in durable queues with different settings.",
+            checkQueueRules)
     }
 
     // MARK: Restart
@@ -29,6 +30,14 @@ struct DurabilityDrill {
         let isPersistent: Bool
         /// Nil if the broker refuses transient queues, as RabbitMQ 4.3 may.
         var names: (exchange: String, queue: String)?
+
+        /// The table cells that describe the exchange, the queue and the messages.
+        var cells: [String] {
+            [
+                isExchangeDurable ? "durable" : "transient", isQueueDurable ? "durable" : "transient",
+                isPersistent ? "persistent" : "transient",
+            ]
+        }
     }
 
     /// Sets up one of the eight cases. The three bits of `number` make the exchange, the queue and the messages
@@ -52,7 +61,7 @@ struct DurabilityDrill {
         return testCase
     }
 
-    private func restart() async throws -> Outcome {
+    private func checkRestart() async throws -> Outcome {
         var cases: [Case] = []
         for number in 0..<8 { cases.append(try await prepare(number)) }
         for node in bench.nodes.reversed() { try await bench.crash(node) }
@@ -61,31 +70,10 @@ struct DurabilityDrill {
         var lostItems = 0
         var transientKept = 0
         for testCase in cases {
-            var survivorsText = "refused: no transient queues"
-            if let names = testCase.names {
-                let (hasExchange, count, isBound) = try await inspect(
-                    names.exchange, names.queue, testCase.isQueueDurable)
-                let messageCount = count ?? 0
-                let isBindingDurable = testCase.isExchangeDurable && testCase.isQueueDurable
-                let areMessagesDurable = testCase.isQueueDurable && testCase.isPersistent
-                let items: [(name: String, isDurable: Bool, survived: Bool)] = [
-                    ("exchange", testCase.isExchangeDurable, hasExchange),
-                    ("queue", testCase.isQueueDurable, count != nil),
-                    ("binding", isBindingDurable, isBound),
-                    (messageCount.counting("message"), areMessagesDurable, messageCount > 0),
-                ]
-                let isMissingSomeMessages = areMessagesDurable && messageCount > 0 && messageCount != Self.count
-                lostItems += items.count { $0.isDurable && !$0.survived }
-                if isMissingSomeMessages { lostItems += 1 }
-                transientKept += items.count { !$0.isDurable && $0.survived }
-                let survivors = items.filter(\.survived).map(\.name)
-                survivorsText = survivors.isEmpty ? "nothing" : survivors.joined(separator: ", ")
-            }
-            func word(_ isKept: Bool, _ kept: String = "durable") -> String { isKept ? kept : "transient" }
-            table.rows.append([
-                word(testCase.isExchangeDurable), word(testCase.isQueueDurable),
-                word(testCase.isPersistent, "persistent"), survivorsText,
-            ])
+            let survival = try await survival(of: testCase)
+            lostItems += survival.lostItems
+            transientKept += survival.transientKept
+            table.rows.append(testCase.cells + [survival.text])
         }
         return Outcome(
             holds: lostItems == 0,
@@ -96,8 +84,32 @@ struct DurabilityDrill {
             figures: ["lost": lostItems, "transient_kept": transientKept], table: table)
     }
 
+    /// What is left of a case after the restart: how many durable items were lost, how many transient items were
+    /// kept, and a list of the survivors for the report.
+    private func survival(of testCase: Case) async throws -> (lostItems: Int, transientKept: Int, text: String) {
+        guard let names = testCase.names else { return (0, 0, "refused: no transient queues") }
+        let (hasExchange, count, isBound) = try await inspect(names.exchange, names.queue, testCase.isQueueDurable)
+        let messageCount = count ?? 0
+        let isBindingDurable = testCase.isExchangeDurable && testCase.isQueueDurable
+        let areMessagesDurable = testCase.isQueueDurable && testCase.isPersistent
+        let items: [(name: String, isDurable: Bool, survived: Bool)] = [
+            ("exchange", testCase.isExchangeDurable, hasExchange),
+            ("queue", testCase.isQueueDurable, count != nil),
+            ("binding", isBindingDurable, isBound),
+            (messageCount.counting("message"), areMessagesDurable, messageCount > 0),
+        ]
+        let isMissingSomeMessages = areMessagesDurable && messageCount > 0 && messageCount != Self.count
+        var lostItems = items.count { $0.isDurable && !$0.survived }
+        if isMissingSomeMessages { lostItems += 1 }
+        let transientKept = items.count { !$0.isDurable && $0.survived }
+        let survivors = items.filter(\.survived).map(\.name)
+        return (lostItems, transientKept, survivors.isEmpty ? "nothing" : survivors.joined(separator: ", "))
+    }
+
     /// Whether the exchange exists, how many messages the queue has, and whether a new message gets there.
-    private func inspect(_ exchange: String, _ queue: String, _ isDurable: Bool) async throws -> (Bool, Int?, Bool) {
+    private func inspect(_ exchange: String, _ queue: String, _ isDurable: Bool) async throws -> (
+        hasExchange: Bool, count: Int?, isBound: Bool
+    ) {
         var count = try await bench.count(queue, at: bench.first)
         if count == nil, isDurable {
             // A node accepts clients before all its queues have started. If this one never does, it counts as lost.
@@ -117,26 +129,11 @@ struct DurabilityDrill {
 
     // MARK: Rules of queues
 
-    private func rules() async throws -> Outcome {
+    private func checkQueueRules() async throws -> Outcome {
         let deadLetterQueue = try await bench.declareQueue("dead", on: bench.first)
         let unboundExchange = try await bench.declareExchange("unbound", to: [])
         let boundExchange = try await bench.declareExchange("dead", to: [deadLetterQueue])
-        func expiring(to exchange: String) -> FieldTable {
-            ["x-message-ttl": .int32(100), "x-dead-letter-exchange": .string(exchange)]
-        }
-        // `kept` is the number of messages that RabbitMQ's guides say stay in the queue, or nil if the queue is
-        // deleted. `dead` is the number in the dead-letter queue.
-        let cases: [(words: String, arguments: FieldTable, kept: Int?, dead: Int)] = [
-            ("no limit", [:], Self.count, 0),
-            ("max-length 4", ["x-max-length": .int32(4)], 4, 0),
-            ("auto-delete, its consumer leaves", [:], nil, 0),
-            ("expires after 2 s", ["x-expires": .int32(2000)], nil, 0),
-            ("TTL 0.1 s", ["x-message-ttl": .int32(100)], 0, 0),
-            ("TTL, dead-letter exchange is missing", expiring(to: bench.prefix + "missing"), 0, 0),
-            ("TTL, dead-letter exchange is unbound", expiring(to: unboundExchange), 0, 0),
-            ("TTL, dead-letters to itself", expiring(to: ""), 0, 0),
-            ("TTL, dead-letter queue", expiring(to: boundExchange), 0, Self.count),
-        ]
+        let cases = ruleCases(unboundExchange: unboundExchange, boundExchange: boundExchange)
         var table = DrillReport.Table(["queue", "kept", "dead letters", "lost"])
         var failedCases: [String] = []
         let autoDeleteCase = 2
@@ -155,6 +152,27 @@ struct DurabilityDrill {
             failedCases.isEmpty
                 ? "Each queue dropped what its settings say, and the publisher was not notified."
                 : "These did not do what their settings say: \(failedCases.joined(separator: "; ")).", table: table)
+    }
+
+    /// The queue settings to test. `kept` is the number of messages that RabbitMQ's guides say stay in the queue, or
+    /// nil if the queue is deleted. `dead` is the number in the dead-letter queue.
+    private func ruleCases(unboundExchange: String, boundExchange: String) -> [(
+        words: String, arguments: FieldTable, kept: Int?, dead: Int
+    )] {
+        func expiring(to exchange: String) -> FieldTable {
+            ["x-message-ttl": .int32(100), "x-dead-letter-exchange": .string(exchange)]
+        }
+        return [
+            ("no limit", [:], Self.count, 0),
+            ("max-length 4", ["x-max-length": .int32(4)], 4, 0),
+            ("auto-delete, its consumer leaves", [:], nil, 0),
+            ("expires after 2 s", ["x-expires": .int32(2000)], nil, 0),
+            ("TTL 0.1 s", ["x-message-ttl": .int32(100)], 0, 0),
+            ("TTL, dead-letter exchange is missing", expiring(to: bench.prefix + "missing"), 0, 0),
+            ("TTL, dead-letter exchange is unbound", expiring(to: unboundExchange), 0, 0),
+            ("TTL, dead-letters to itself", expiring(to: ""), 0, 0),
+            ("TTL, dead-letter queue", expiring(to: boundExchange), 0, Self.count),
+        ]
     }
 
     private func keptMessages(_ name: String, _ arguments: FieldTable, isAutoDelete: Bool, expected: Int?) async throws

@@ -11,49 +11,38 @@ struct EndToEndDrill {
         try await bench.check(
             "With confirms, a quorum queue and manual acks, no confirmed message is lost.",
             did: "Ran two publishers and two consumers for \(bench.options.duration.words), and crashed \(victims) at "
-                + "random (seed \(bench.options.seed)).", experiment)
+                + "random (seed \(bench.options.seed)).", checkRandomCrashes)
         // If nodes cannot be crashed, add a check that is always skipped, so that the report shows what was not tested.
         guard bench.target.control == nil else { return }
         try await bench.check(
-            "The same holds when nodes crash.", did: "Crashed nodes at random.", needs: [.crashes], experiment)
+            "The same holds when nodes crash.", did: "Crashed nodes at random.", needs: [.crashes], checkRandomCrashes)
     }
 
-    private func experiment() async throws -> Outcome {
+    private func checkRandomCrashes() async throws -> Outcome {
         let nodes = bench.nodes
         // A consumer that crashes again and again must not use up RabbitMQ 4's delivery limit of 20.
         let arguments = FieldTable.quorum(members: nodes.count).with(["x-delivery-limit": .int32(10_000)])
         let queue = try await bench.declareQueue("orders", on: bench.last, arguments)
         let traffic = Traffic(bench, queue: queue, exchange: try await bench.declareExchange("orders", to: [queue]))
         try await bench.settle()
-        var crashes = (nodes: 0, publishers: 0, consumers: 0)
-        var crashSummary: String {
-            "\(crashes.nodes.counting("node")), \(crashes.publishers.counting("publisher")) and "
-                + "\(crashes.consumers.counting("consumer")) crashed."
-        }
+        var crashes = Crashes()
         try await traffic.run(publishers: [bench.first, bench.last], consumers: [nodes[nodes.count / 2], bench.last]) {
             let end = ContinuousClock.now + bench.options.duration
             // The crashes come in rounds, so that even a short run has one of each kind.
             repeat {
                 for victim in Victim.allCases where victim != .node || bench.target.control != nil {
-                    try await pause()
-                    switch victim {
-                    case .publisher:
-                        try await traffic.crash(.publisher)
-                        crashes.publishers += 1
-                    case .consumer:
-                        try await traffic.crash(.consumer)
-                        crashes.consumers += 1
-                    case .node:
-                        try await crashNodes(counting: &crashes.nodes)
-                        try await traffic.waitForConfirms(100)
-                    }
+                    try await pauseAtRandom()
+                    try await crash(victim, in: traffic, counting: &crashes)
                     bench.reportProgress(
-                        "\(max(.zero, end - .now).words) left, seed \(bench.options.seed). \(crashSummary) \(traffic.ledger.confirmed.grouped) confirmed."
+                        "\(max(.zero, end - .now).words) left, seed \(bench.options.seed). \(crashes.summary) \(traffic.ledger.confirmed.grouped) confirmed."
                     )
                 }
             } while .now < end
         }
-        let ledger = traffic.ledger
+        return outcome(of: traffic.ledger, after: crashes)
+    }
+
+    private func outcome(of ledger: Traffic.Ledger, after crashes: Crashes) -> Outcome {
         let counts = [
             ("sent", ledger.sent), ("confirmed", ledger.confirmed), ("delivered", ledger.delivered),
             ("lost", ledger.missing),
@@ -64,15 +53,42 @@ struct EndToEndDrill {
         figures["client_crashes"] = crashes.publishers + crashes.consumers
         return Outcome(
             holds: ledger.missing == 0,
-            "\(crashSummary) \(ledger.missing.grouped) lost; the longest time without a confirm was \(ledger.longestPause.words).",
+            "\(crashes.summary) \(ledger.missing.grouped) lost; the longest time without a confirm was \(ledger.longestPause.words).",
             figures: figures,
             table: DrillReport.Table(
-                ["messages", "count"], rows: counts.map { [$0, $1.grouped] }, bars: counts.map { Double($0.1) }))
+                ["messages", "count"], rows: counts.map { [$0, $1.grouped] },
+                bars: counts.map { _, count in Double(count) }))
+    }
+
+    private func crash(_ victim: Victim, in traffic: Traffic, counting crashes: inout Crashes) async throws {
+        switch victim {
+        case .publisher:
+            try await traffic.crash(.publisher)
+            crashes.publishers += 1
+        case .consumer:
+            try await traffic.crash(.consumer)
+            crashes.consumers += 1
+        case .node:
+            try await crashNodes(counting: &crashes.nodes)
+            try await traffic.waitForConfirms(100)
+        }
+    }
+
+    /// How many crashes of each kind there have been.
+    private struct Crashes {
+        var nodes = 0
+        var publishers = 0
+        var consumers = 0
+
+        var summary: String {
+            "\(nodes.counting("node")), \(publishers.counting("publisher")) and "
+                + "\(consumers.counting("consumer")) crashed."
+        }
     }
 
     private enum Victim: CaseIterable { case publisher, consumer, node }
 
-    private func pause() async throws { try await Task.sleep(for: .milliseconds(bench.random(in: 100...1200))) }
+    private func pauseAtRandom() async throws { try await Task.sleep(for: .milliseconds(bench.random(in: 100...1200))) }
 
     /// Crashes one node, and in one of four cases a second node while the first is down. Then restarts them.
     private func crashNodes(counting count: inout Int) async throws {
@@ -81,7 +97,7 @@ struct EndToEndDrill {
             let runningNodes = bench.running
             try await bench.crash(runningNodes[bench.random(in: 0...runningNodes.count - 1)])
             count += 1
-            try await pause()
+            try await pauseAtRandom()
         }
         try await bench.restartAll()
     }

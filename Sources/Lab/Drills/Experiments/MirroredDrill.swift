@@ -18,7 +18,7 @@ struct MirroredDrill {
         ) {
             let (olderLost, newerLost) = try await failOver("synced", ["ha-sync-mode": "automatic"])
             return Outcome(
-                holds: olderLost == 0 && newerLost == 0, words(olderLost, newerLost),
+                holds: olderLost == 0 && newerLost == 0, describeLosses(olderLost, newerLost),
                 figures: ["lost": olderLost + newerLost])
         }
         try await bench.check(
@@ -29,12 +29,12 @@ struct MirroredDrill {
             let (olderLost, newerLost) = try await failOver(
                 "unsynced", ["ha-sync-mode": "manual", "ha-promote-on-failure": "always"])
             return Outcome(
-                holds: olderLost == Self.older && newerLost == 0, words(olderLost, newerLost),
+                holds: olderLost == Self.older && newerLost == 0, describeLosses(olderLost, newerLost),
                 figures: ["lost": olderLost + newerLost])
         }
     }
 
-    private func words(_ olderLost: Int, _ newerLost: Int) -> String {
+    private func describeLosses(_ olderLost: Int, _ newerLost: Int) -> String {
         "The new leader was missing \(olderLost.grouped) of the \(Self.older.grouped) older messages, and \(newerLost) of the "
             + "\(Self.newer) newer ones. All had been confirmed."
     }
@@ -42,14 +42,23 @@ struct MirroredDrill {
     /// Mirrors a queue with the policy `settings` and crashes its leader. Returns how many of the older and of the
     /// newer messages were lost.
     private func failOver(_ name: String, _ settings: [String: JSONValue]) async throws -> (older: Int, newer: Int) {
-        let broker = try await bench.manage { endpoint throws(EndpointError) in try await endpoint.capabilities() }
-        guard broker?.mirrorsQueues == true else {
-            throw DrillError.skipped("\(broker?.productTitle ?? "this broker") has no mirrored queues")
-        }
+        try await requireMirroring()
         let queue = try await bench.declareQueue(name, on: bench.last)
         let leader = try await bench.home(of: queue, declaredOn: bench.last)
         let client = try await bench.publisher(at: leader)
         try await client.fill(0..<Self.older, to: .queue(queue))
+        try await addMirrors(to: queue, settings)
+        try await client.fill(Self.older..<Self.older + Self.newer, to: .queue(queue))
+        try await bench.crash(leader)
+        let survivingNumbers = Set(try await bench.drain(queue, at: bench.running[0]))
+        try await bench.restartAll()
+        let olderFound = survivingNumbers.count { $0 < Self.older }
+        let newerFound = survivingNumbers.count - olderFound
+        return (Self.older - olderFound, Self.newer - newerFound)
+    }
+
+    /// Mirrors a queue to all nodes and waits for the mirrors. With automatic sync, it waits until they are in sync.
+    private func addMirrors(to queue: String, _ settings: [String: JSONValue]) async throws {
         try await bench.setPolicy(settings.merging(["ha-mode": "all"]) { $1 }, for: queue)
         let mirrorCount = bench.nodes.count - 1
         try await bench.wait(for: "the mirrors") {
@@ -58,12 +67,13 @@ struct MirroredDrill {
             let readyCount = readyMirrors?.count ?? 0
             return readyCount >= mirrorCount ? true : nil
         }
-        try await client.fill(Self.older..<Self.older + Self.newer, to: .queue(queue))
-        try await bench.crash(leader)
-        let survivingNumbers = Set(try await bench.drain(queue, at: bench.running[0]))
-        try await bench.restartAll()
-        let olderFound = survivingNumbers.count { $0 < Self.older }
-        let newerFound = survivingNumbers.count - olderFound
-        return (Self.older - olderFound, Self.newer - newerFound)
+    }
+
+    /// Skips the experiment unless the broker has mirrored queues.
+    private func requireMirroring() async throws {
+        let broker = try await bench.manage { endpoint throws(EndpointError) in try await endpoint.capabilities() }
+        guard broker?.mirrorsQueues == true else {
+            throw DrillError.skipped("\(broker?.productTitle ?? "this broker") has no mirrored queues")
+        }
     }
 }

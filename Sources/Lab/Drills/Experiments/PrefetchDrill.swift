@@ -14,17 +14,18 @@ struct PrefetchDrill {
     func run() async throws {
         try await bench.check(
             "A consumer gets no more than its prefetch until it acknowledges.",
-            did: "Consumed 100 messages with a prefetch of 10, and acknowledged the first 3.", limit)
+            did: "Consumed 100 messages with a prefetch of 10, and acknowledged the first 3.", checkLimit)
         try await bench.check(
             "Which prefetch is large enough?",
             did: "Emptied a backlog three times with each prefetch, with an ack for each message, and took the median.",
-            curve)
+            measureRates)
         try await bench.check(
             "Without a prefetch, a backlog moves into the memory of a slow consumer.",
-            did: "Attached a consumer that is stuck on its first message to 10,000 messages of 1 kB.", memory)
+            did: "Attached a consumer that is stuck on its first message to 10,000 messages of 1 kB.",
+            checkConsumerMemory)
     }
 
-    private func limit() async throws -> Outcome {
+    private func checkLimit() async throws -> Outcome {
         let queue = try await bench.declareQueue("limit", on: bench.first)
         try await bench.publisher(at: bench.first).fill(0..<100, to: .queue(queue))
         let consumer = try await bench.connect(to: bench.first)
@@ -50,23 +51,8 @@ struct PrefetchDrill {
         return awaitedDeliveries + consumer.takeDeliveries()
     }
 
-    private func curve() async throws -> Outcome {
-        let queue = try await bench.declareQueue("curve", on: bench.first)
-        let publisher = try await bench.publisher(at: bench.first)
-        // The backlog is 40,000 messages for each second of measuring time.
-        let backlog = max(2000, (bench.options.measuring / .seconds(1) * 40_000).whole)
-        var samples = Self.sizes.map { _ in [Double]() }
-        // Each round measures every prefetch once, so that other work on the machine disturbs all results equally.
-        for round in 1...3 {
-            for (index, size) in Self.sizes.enumerated() {
-                bench.reportProgress("Round \(round) of 3, prefetch \(Self.words(size)).")
-                let missingCount = max(0, backlog - (try await publisher.count(queue)))
-                try await publisher.fill(0..<missingCount, to: .init(key: queue, isPersistent: false))
-                samples[index].append(try await rate(of: queue, backlog: backlog, prefetch: size))
-            }
-        }
-        // The median of the three rounds.
-        let rates = samples.map { $0.sorted()[1] }
+    private func measureRates() async throws -> Outcome {
+        let rates = try await medianRates()
         let bestRate = rates.max() ?? 0
         let firstGoodIndex = rates.firstIndex { $0 >= bestRate * Self.goodEnoughShare } ?? 0
         let smallestGoodPrefetch = Self.sizes[firstGoodIndex]
@@ -85,6 +71,25 @@ struct PrefetchDrill {
                 }, bars: rates))
     }
 
+    /// Measures the delivery rate with each of `sizes` three times, and returns the median for each.
+    private func medianRates() async throws -> [Double] {
+        let queue = try await bench.declareQueue("curve", on: bench.first)
+        let publisher = try await bench.publisher(at: bench.first)
+        // The backlog is 40,000 messages for each second of measuring time.
+        let backlog = max(2000, (bench.options.measuring / .seconds(1) * 40_000).whole)
+        var samples = Self.sizes.map { _ in [Double]() }
+        // Each round measures every prefetch once, so that other work on the machine disturbs all results equally.
+        for round in 1...3 {
+            for (index, size) in Self.sizes.enumerated() {
+                bench.reportProgress("Round \(round) of 3, prefetch \(Self.words(size)).")
+                let missingCount = max(0, backlog - (try await publisher.count(queue)))
+                try await publisher.fill(0..<missingCount, to: .init(key: queue, isPersistent: false))
+                samples[index].append(try await rate(of: queue, backlog: backlog, prefetch: size))
+            }
+        }
+        return samples.map { $0.sorted()[1] }
+    }
+
     /// Measures deliveries per second until the backlog is consumed or the time is up.
     private func rate(of queue: String, backlog: Int, prefetch: Int) async throws -> Double {
         try await bench.briefly(at: bench.first) { consumer in
@@ -101,7 +106,7 @@ struct PrefetchDrill {
         }
     }
 
-    private func memory() async throws -> Outcome {
+    private func checkConsumerMemory() async throws -> Outcome {
         let count = 10_000
         let bytes = 1000
         let prefetches = [100, 0]

@@ -16,19 +16,19 @@ struct QuorumDrill {
         try await bench.check(
             "When the leader dies, another member takes over, and nothing confirmed is lost.",
             did: "Published with confirms through another node, and \(bench.crashed) the leader.", needs: Self.needs,
-            isMain: true, leaderDies)
+            isMain: true, checkLeaderCrash)
         try await bench.check(
             "With a minority of its members down, the queue stays available.",
             did: "First \(bench.crashed) as many members as the queue can spare, then published and consumed.",
-            needs: Self.needs, minority)
+            needs: Self.needs, checkMinorityDown)
         try await bench.check(
             "With a majority down it stops: it confirms nothing, and loses nothing.",
             did:
                 "Had \(Self.count) messages confirmed, \(bench.crashed) a majority, published 100 more, and started the "
-                + "nodes again.", needs: Self.needs, majority)
+                + "nodes again.", needs: Self.needs, checkMajorityDown)
         try await bench.check(
             "A message that crashes its consumers is dropped at the delivery limit, unless it is dead-lettered.",
-            did: "Let consumers die on one message in queues with a delivery limit of 2.", poison)
+            did: "Let consumers die on one message in queues with a delivery limit of 2.", checkPoisonMessages)
     }
 
     /// Declares a queue with a member on each node, and returns it with its leader.
@@ -57,7 +57,7 @@ struct QuorumDrill {
         return (queue, leader)
     }
 
-    private func leaderDies() async throws -> Outcome {
+    private func checkLeaderCrash() async throws -> Outcome {
         let (queue, leader) = try await declareWithAllMembers("leader")
         let traffic = Traffic(bench, queue: queue)
         let followers = bench.nodes.filter { $0 != leader }
@@ -80,7 +80,7 @@ struct QuorumDrill {
             ])
     }
 
-    private func minority() async throws -> Outcome {
+    private func checkMinorityDown() async throws -> Outcome {
         let (queue, _) = try await declareWithAllMembers("minority")
         // Crash the largest possible minority.
         for node in bench.nodes.suffix((bench.nodes.count - 1) / 2) { try await bench.crash(node) }
@@ -96,13 +96,28 @@ struct QuorumDrill {
             figures: ["confirmed": ledger.confirmed, "lost": ledger.missing])
     }
 
-    private func majority() async throws -> Outcome {
+    private func checkMajorityDown() async throws -> Outcome {
         let (queue, _) = try await declareWithAllMembers("majority")
         let client = try await bench.publisher(at: bench.first)
         try await client.fill(0..<Self.count, to: .queue(queue))
         // Crash the smallest possible majority.
         for node in bench.nodes.suffix((bench.nodes.count + 1) / 2).reversed() { try await bench.crash(node) }
         let runningNodes = bench.running.count
+        let (answers, symptom) = try await publishWithoutMajority(to: queue, with: client)
+        await client.crash()
+        try await bench.restartAll()
+        let recovered = Set(try await bench.drain(queue, at: bench.first)).count { $0 < Self.count }
+        return Outcome(
+            holds: answers.confirmed == 0 && recovered == Self.count,
+            "With \(runningNodes) of \(bench.nodes.count) nodes \(answers.confirmed) were confirmed; \(symptom). "
+                + "After the restart \(recovered) of \(Self.count) were back.",
+            figures: ["confirmed_without_majority": answers.confirmed, "lost": Self.count - recovered])
+    }
+
+    /// Publishes to a queue that has lost its majority. Returns the answers, and the words for what the client saw.
+    private func publishWithoutMajority(to queue: String, with client: DrillClient) async throws -> (
+        answers: [DrillClient.Answer], symptom: String
+    ) {
         client.publish(Self.count..<Self.count + 100, to: .queue(queue))
         let deadline = ContinuousClock.now + Self.observationTime
         try await client.wait(for: "the observation to end") {
@@ -117,17 +132,10 @@ struct QuorumDrill {
             } else {
                 "\(answers.refused + answers.returned) were refused"
             }
-        await client.crash()
-        try await bench.restartAll()
-        let recovered = Set(try await bench.drain(queue, at: bench.first)).count { $0 < Self.count }
-        return Outcome(
-            holds: answers.confirmed == 0 && recovered == Self.count,
-            "With \(runningNodes) of \(bench.nodes.count) nodes \(answers.confirmed) were confirmed; \(symptom). "
-                + "After the restart \(recovered) of \(Self.count) were back.",
-            figures: ["confirmed_without_majority": answers.confirmed, "lost": Self.count - recovered])
+        return (answers, symptom)
     }
 
-    private func poison() async throws -> Outcome {
+    private func checkPoisonMessages() async throws -> Outcome {
         let deadLetterQueue = try await declare("dead").queue
         let deadLettering: FieldTable = [
             "x-dead-letter-exchange": .string(""), "x-dead-letter-routing-key": .string(deadLetterQueue),

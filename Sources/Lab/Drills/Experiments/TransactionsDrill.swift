@@ -16,27 +16,29 @@ struct TransactionsDrill {
     func run() async throws {
         try await bench.check(
             "A commit puts all messages into their queues, and none arrives before it.",
-            did: "Published \(Self.size) messages to each of three queues in one transaction.", commit)
+            did: "Published \(Self.size) messages to each of three queues in one transaction.", checkCommit)
         try await bench.check(
             "A rollback leaves no trace.",
-            did: "Published 10 messages and acknowledged 10 deliveries, rolled back, and committed nothing.", rollback)
+            did: "Published 10 messages and acknowledged 10 deliveries, rolled back, and committed nothing.",
+            checkRollback)
         try await bench.check(
             "A commit is all or nothing when one queue is full.",
-            did: "Committed 10 messages to each of two queues; one is limited to 5 and rejects the rest.", fullQueue)
+            did: "Committed 10 messages to each of two queues; one is limited to 5 and rejects the rest.",
+            checkFullQueue)
         try await bench.check(
             "A crash during a commit leaves all or nothing.",
             did: "Committed to three queues without a pause, and \(bench.crashed) the client's node, up to "
                 + "\(Self.crashes) times.",
-            needs: [.crashes], crash)
+            needs: [.crashes], checkCrashDuringCommit)
         try await bench.check(
             "What do transactions cost? RabbitMQ's guide says that they are 250 times slower.",
             did:
                 "Measured persistent messages per second in transactions, and with confirms in equally large batches.",
-            rates)
+            measureRates)
     }
 
     /// Declares three queues, on different nodes if there are enough. The first queue is on the last node.
-    private func queues(_ name: String) async throws -> [String] {
+    private func declareQueues(_ name: String) async throws -> [String] {
         var queues: [String] = []
         for place in 0..<3 {
             let node = bench.nodes.reversed()[place % bench.nodes.count]
@@ -45,15 +47,15 @@ struct TransactionsDrill {
         return queues
     }
 
-    private func transacting(at node: DrillNode) async throws -> DrillClient {
+    private func transactionalClient(at node: DrillNode) async throws -> DrillClient {
         let client = try await bench.connect(to: node)
         try await client.call(TxSelect())
         return client
     }
 
-    private func commit() async throws -> Outcome {
-        let queues = try await queues("commit")
-        let client = try await transacting(at: bench.first)
+    private func checkCommit() async throws -> Outcome {
+        let queues = try await declareQueues("commit")
+        let client = try await transactionalClient(at: bench.first)
         func counts() async throws -> [Int] {
             var counts: [Int] = []
             for queue in queues { counts.append(try await client.count(queue)) }
@@ -68,10 +70,10 @@ struct TransactionsDrill {
             "The queues had \(before.listed) messages before the commit, and \(after.listed) after it.")
     }
 
-    private func rollback() async throws -> Outcome {
+    private func checkRollback() async throws -> Outcome {
         let queue = try await bench.declareQueue("rollback", on: bench.first)
         try await bench.publisher(at: bench.first).fill(0..<10, to: .queue(queue))
-        let client = try await transacting(at: bench.first)
+        let client = try await transactionalClient(at: bench.first)
         try await client.consume(queue, prefetch: 10, acks: .byHand)
         let deliveries = try await client.takeDeliveries(atLeast: 10, waitingFor: "10 deliveries")
         client.acknowledge(through: deliveries[9])
@@ -90,11 +92,11 @@ struct TransactionsDrill {
         )
     }
 
-    private func fullQueue() async throws -> Outcome {
+    private func checkFullQueue() async throws -> Outcome {
         let limit: FieldTable = ["x-max-length": .int32(5), "x-overflow": .string("reject-publish")]
         let freeQueue = try await bench.declareQueue("free", on: bench.first)
         let fullQueue = try await bench.declareQueue("full", on: bench.first, FieldTable.classic.with(limit))
-        let client = try await transacting(at: bench.first)
+        let client = try await transactionalClient(at: bench.first)
         for queue in [freeQueue, fullQueue] { client.publish(0..<10, to: .queue(queue)) }
         var answer = "succeeded"
         var expectedCount = 10
@@ -109,14 +111,14 @@ struct TransactionsDrill {
             try await bench.count(fullQueue, at: bench.first) ?? 0,
         ]
         let overflowNote = counts[1] > 5 ? " The commit went beyond the limit." : ""
-        return atomic(
+        return atomicityOutcome(
             counts == [expectedCount, expectedCount],
             "The commit \(answer); the queues have \(counts.listed) messages.\(overflowNote)")
     }
 
     /// Returns the outcome of an atomicity check. Only Warren promises that a transaction is atomic, so on other
     /// brokers a partial transaction "fails as documented".
-    private func atomic(_ isWhole: Bool, _ saw: String, figures: [String: Int] = [:]) -> Outcome {
+    private func atomicityOutcome(_ isWhole: Bool, _ saw: String, figures: [String: Int] = [:]) -> Outcome {
         var outcome = Outcome(holds: isWhole, saw, figures: figures)
         if !isWhole, bench.product != "Warren" {
             outcome.verdict = .failsAsDocumented
@@ -128,8 +130,8 @@ struct TransactionsDrill {
         return outcome
     }
 
-    private func crash() async throws -> Outcome {
-        let queues = try await queues("crash")
+    private func checkCrashDuringCommit() async throws -> Outcome {
+        let queues = try await declareQueues("crash")
         var timesComplete = 0
         var timesAbsent = 0
         var totalCommits = 0
@@ -138,24 +140,20 @@ struct TransactionsDrill {
             totalCommits += commitCount
             try await bench.restartAll()
             let numbersByQueue = try await contents(of: queues)
-            let committedNumbers = 0..<commitCount * Self.size
-            let openNumbers = commitCount * Self.size..<(commitCount + 1) * Self.size
-            let lostPerQueue = numbersByQueue.map {
-                committedNumbers.count - $0.count(where: committedNumbers.contains)
-            }
-            let lostCount = lostPerQueue.reduce(0, +)
+            let lostCount = Self.countLost(in: numbersByQueue, afterCommits: commitCount)
             guard lostCount == 0 else {
                 return Outcome(
                     holds: false, "Crash \(round) lost \(lostCount.grouped) committed messages.",
                     figures: ["lost": lostCount])
             }
+            let openNumbers = commitCount * Self.size..<(commitCount + 1) * Self.size
             let openCounts = numbersByQueue.map { $0.count(where: openNumbers.contains) }
             if openCounts.allSatisfy({ $0 == 0 }) {
                 timesAbsent += 1
             } else if openCounts.allSatisfy({ $0 == Self.size }) {
                 timesComplete += 1
             } else {
-                return atomic(
+                return atomicityOutcome(
                     false,
                     "Crash \(round) left a part of the open transaction: \(openCounts.listed) of \(Self.size) messages. "
                         + "The \(totalCommits.grouped) committed ones were complete.",
@@ -172,10 +170,19 @@ struct TransactionsDrill {
             figures: ["crashes": Self.crashes, "lost": 0, "partial": 0])
     }
 
+    /// How many committed messages are missing, summed over the queues.
+    private static func countLost(in numbersByQueue: [Set<Int>], afterCommits commitCount: Int) -> Int {
+        let committedNumbers = 0..<commitCount * Self.size
+        let lostPerQueue = numbersByQueue.map {
+            committedNumbers.count - $0.count(where: committedNumbers.contains)
+        }
+        return lostPerQueue.reduce(0, +)
+    }
+
     /// Commits one transaction after another, and crashes the client's node after a random delay. Returns the number of
     /// commits that the broker answered.
     private func commitUntilCrash(_ queues: [String]) async throws -> Int {
-        let client = try await transacting(at: bench.last)
+        let client = try await transactionalClient(at: bench.last)
         let delay = Duration.microseconds(bench.random(in: 20_000...100_000))
         @Sendable func commit(_ count: Int) async throws {
             for queue in queues { client.publish(count * Self.size..<(count + 1) * Self.size, to: .queue(queue)) }
@@ -205,7 +212,7 @@ struct TransactionsDrill {
         return numbersByQueue
     }
 
-    private func rates() async throws -> Outcome {
+    private func measureRates() async throws -> Outcome {
         let asynchronousRate = try await bench.asynchronousRate()
         var table = DrillReport.Table(["size", "tx msg/s", "batch msg/s", "batch/tx", "async/tx"])
         var figures = ["asynchronous_per_second": asynchronousRate.whole]

@@ -43,12 +43,7 @@ package struct ConfirmProbe: ConfirmProbing {
             try await declare(name.name, through: nodes, &queues)
             let run = ProbeRun(
                 ProbeLedger(name, nodes: nodes.map(\.name), queues: queues, at: now()), queues: queues, now: now)
-            await withDiscardingTaskGroup { group in
-                for (place, node) in nodes.enumerated() { group.addTask { await run.work(node.address, as: place) } }
-                // Report periodically until the task is cancelled.
-                repeat { report(run.reading()) } while (try? await Task.sleep(for: Self.reportInterval)) != nil
-                lastReading = run.reading()
-            }
+            lastReading = await Self.measure(run, through: nodes, report: report)
         } catch {
             if !Task.isCancelled { lastReading.failure = "\(error)" }
         }
@@ -62,13 +57,21 @@ package struct ConfirmProbe: ConfirmProbing {
         report(lastReading)
     }
 
+    /// Runs a client for each node and reports periodically, until the task is cancelled. Returns the last reading.
+    private static func measure(_ run: ProbeRun, through nodes: [Target], report: @Sendable (ProbeReading) -> Void)
+        async -> ProbeReading
+    {
+        await withDiscardingTaskGroup { group in
+            for (place, node) in nodes.enumerated() { group.addTask { await run.work(node.address, as: place) } }
+            repeat { report(run.reading()) } while (try? await Task.sleep(for: reportInterval)) != nil
+            return run.reading()
+        }
+    }
+
     /// Declares a queue through each node that answers, and appends its name to `queues`.
     /// - Throws: `ClientError` if no node answers or a declaration fails.
     private func declare(_ name: String, through nodes: [Target], _ queues: inout [String]) async throws {
-        var arguments = FieldTable()
-        arguments["x-queue-type"] = .bytes(Array("quorum".utf8))
-        arguments["x-queue-leader-locator"] = .bytes(Array("client-local".utf8))
-        arguments["x-expires"] = .int32(Int32(ProbeReading.expiry / .milliseconds(1)))
+        let arguments = Self.queueArguments
         var failure = ClientError.unreachable("no address is known")
         for (place, node) in nodes.enumerated() {
             let connection: ClientConnection
@@ -91,26 +94,36 @@ package struct ConfirmProbe: ConfirmProbing {
         if queues.isEmpty { throw failure }
     }
 
+    /// The arguments of a quorum queue that is led by the node that declares it, and that expires when unused.
+    private static var queueArguments: FieldTable {
+        var arguments = FieldTable()
+        arguments["x-queue-type"] = .bytes(Array("quorum".utf8))
+        arguments["x-queue-leader-locator"] = .bytes(Array("client-local".utf8))
+        arguments["x-expires"] = .int32(Int32(ProbeReading.expiry / .milliseconds(1)))
+        return arguments
+    }
+
     /// Asks all nodes at once to delete the queues, because any one node may hang. Returns whether a node succeeded.
     private static func delete(_ queues: [String], through nodes: [Target]) async -> Bool {
         if queues.isEmpty { return true }
         let (results, resultsContinuation) = AsyncStream.makeStream(of: Bool.self)
         for node in nodes {
-            Task {
-                guard let connection = try? await ClientConnection.open(node.address) else {
-                    return resultsContinuation.yield(false)
-                }
-                let deletions = queues.map { QueueDelete(queue: $0) }
-                let timeout = Task {
-                    if (try? await Task.sleep(for: deletionTimeout)) != nil { await connection.abort() }
-                }
-                defer { timeout.cancel() }
-                let isDeleted = (try? await connection.openChannel().call(all: deletions)) != nil
-                await connection.close()
-                return resultsContinuation.yield(isDeleted)
-            }
+            Task { resultsContinuation.yield(await delete(queues, at: node.address)) }
         }
         return await results.prefix(nodes.count).contains(true)
+    }
+
+    /// Deletes the queues through one node, and returns whether that succeeded in time.
+    private static func delete(_ queues: [String], at address: AMQPURI) async -> Bool {
+        guard let connection = try? await ClientConnection.open(address) else { return false }
+        let deletions = queues.map { QueueDelete(queue: $0) }
+        let timeout = Task {
+            if (try? await Task.sleep(for: deletionTimeout)) != nil { await connection.abort() }
+        }
+        defer { timeout.cancel() }
+        let isDeleted = (try? await connection.openChannel().call(all: deletions)) != nil
+        await connection.close()
+        return isDeleted
     }
 }
 
@@ -199,7 +212,7 @@ private final class ProbeRun: Sendable {
         let channel: ClientChannel
         do {
             channel = try await connection.openChannel()
-            channel.onLoop { self.listen(to: $0, route, tally, fail) }
+            channel.onLoop { self.handleConfirms(on: $0, route, tally, fail) }
             try await channel.call(ConfirmSelect())
         } catch {
             return error
@@ -219,8 +232,8 @@ private final class ProbeRun: Sendable {
         return await failures.first { _ in true }
     }
 
-    private func listen(
-        to channel: ClientChannel, _ route: ProbeLedger.Route, _ tally: NIOLoopBoundBox<Tally>,
+    private func handleConfirms(
+        on channel: ClientChannel, _ route: ProbeLedger.Route, _ tally: NIOLoopBoundBox<Tally>,
         _ fail: AsyncStream<ClientError>.Continuation
     ) {
         channel.onConfirm = { [self] tag, multiple, isAck in

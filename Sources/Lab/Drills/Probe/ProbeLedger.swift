@@ -75,6 +75,20 @@ struct ProbeLedger: Sendable {
     mutating func note(trouble: String?, of node: Int) { totals.nodes[node].trouble = trouble }
 
     mutating func reading(at now: Double) -> ProbeReading {
+        let overdueCount = reviewUndelivered(at: now)
+        var reading = totals
+        reading.end = now
+        reading.lost = lostNumbers.count
+        reading.awaited = overdueCount
+        for index in routes.indices {
+            reading.nodes[index].outages = Self.joined(routes[index].flatMap { $0.outages(at: now) })
+        }
+        for index in queues.indices { reading.queues[index].outages = queues[index].outages(at: now) }
+        return reading
+    }
+
+    /// Counts the messages that are overdue for too long as lost, and returns how many others are overdue.
+    private mutating func reviewUndelivered(at now: Double) -> Int {
         let latestOutages = routes.joined().compactMap { $0.outages(at: now).last }
         let lastOutageEnd = latestOutages.map { $0.to ?? now }.max()
         var overdueCount = 0
@@ -87,15 +101,7 @@ struct ProbeLedger: Sendable {
             undelivered[number] = nil
             lostNumbers.insert(number)
         }
-        var reading = totals
-        reading.end = now
-        reading.lost = lostNumbers.count
-        reading.awaited = overdueCount
-        for index in routes.indices {
-            reading.nodes[index].outages = Self.joined(routes[index].flatMap { $0.outages(at: now) })
-        }
-        for index in queues.indices { reading.queues[index].outages = queues[index].outages(at: now) }
-        return reading
+        return overdueCount
     }
 
     /// Merges overlapping outages.

@@ -76,9 +76,16 @@ final class DrillClient: Sendable {
         let connection = try await ClientConnection.open(node.uri)
         self.node = node
         self.connection = connection
-        channel = try await Self.limited(connection, to: Self.replyLimit) { try await connection.openChannel() }
+        channel = try await Self.withTimeLimit(connection, limit: Self.replyLimit) {
+            try await connection.openChannel()
+        }
+        installCallbacks()
+    }
+
+    /// Records the channel's confirms, returns, deliveries and end in `seen`.
+    private func installCallbacks() {
         channel.onLoop { [weak self] channel in
-            channel.onConfirm = { [weak self] tag, multiple, isAck in self?.settle(tag, multiple, isAck) }
+            channel.onConfirm = { [weak self] tag, multiple, isAck in self?.recordAnswer(tag, multiple, isAck) }
             channel.onReturn = { [weak self] message in
                 let number = Self.number(in: message.body)
                 self?.seen.withLock { _ = $0.returned.insert(number) }
@@ -99,7 +106,7 @@ final class DrillClient: Sendable {
     /// `ClientError.unreachable`.
     @discardableResult
     func call(_ method: some MethodPayload & Sendable, within limit: Duration = replyLimit) async throws -> Method {
-        try await Self.limited(connection, to: limit) { try await channel.call(method) }
+        try await Self.withTimeLimit(connection, limit: limit) { try await channel.call(method) }
     }
 
     /// Turns on publisher confirms.
@@ -109,8 +116,8 @@ final class DrillClient: Sendable {
     }
 
     /// Runs `work`, and aborts the connection if `limit` passes or the task is cancelled first.
-    private static func limited<Value>(
-        _ connection: ClientConnection, to limit: Duration, _ work: () async throws -> Value
+    private static func withTimeLimit<Value>(
+        _ connection: ClientConnection, limit: Duration, _ work: () async throws -> Value
     ) async throws -> Value {
         let deadline = ContinuousClock.now + limit
         let timer = Task {
@@ -191,13 +198,18 @@ final class DrillClient: Sendable {
                 body.withUnsafeMutableBytes { $0.storeBytes(of: number, as: Int.self) }
                 body.withUnsafeBytes { channel.publish(template, body: $0) }
             }
-            let now = ContinuousClock.now
-            seen.withLock { seen in
-                guard seen.isConfirming else { return }
-                for number in numbers {
-                    seen.tags.last += 1
-                    seen.open[seen.tags.last] = (number, now)
-                }
+            recordPublishes(numbers)
+        }
+    }
+
+    /// In confirm mode, remembers the delivery tag and the time of each publish.
+    private func recordPublishes(_ numbers: some Collection<Int> & Sendable) {
+        let now = ContinuousClock.now
+        seen.withLock { seen in
+            guard seen.isConfirming else { return }
+            for number in numbers {
+                seen.tags.last += 1
+                seen.open[seen.tags.last] = (number, now)
             }
         }
     }
@@ -222,7 +234,7 @@ final class DrillClient: Sendable {
     /// Returns and clears the broker's answers to publishes that have arrived since the last call.
     func takeAnswers() -> [Answer] { seen.withLock { exchange(&$0.answers, with: []) } }
 
-    private func settle(_ tag: UInt64, _ multiple: Bool, _ isAck: Bool) {
+    private func recordAnswer(_ tag: UInt64, _ multiple: Bool, _ isAck: Bool) {
         let now = ContinuousClock.now
         seen.withLock { seen in
             guard tag <= seen.tags.last else { return }

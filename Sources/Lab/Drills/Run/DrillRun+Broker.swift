@@ -145,7 +145,7 @@ extension DrillRun {
         try checkOperatorPolicies(for: prefix)
         // Only one policy applies to an object, so displace the existing ones with a policy that has no effect: a
         // length limit that is never reached.
-        if policies?.contains(where: { !$0.isOperator }) == true {
+        if let policies, policies.contains(where: { !$0.isOperator }) {
             try await setPolicy(["max-length": 2_000_000_000], for: prefix)
         }
     }
@@ -153,11 +153,11 @@ extension DrillRun {
     /// Throws if an operator policy applies to the queue, because the drill's policies cannot override it.
     private func checkOperatorPolicies(for queue: String) throws {
         let operatorPolicies = state.withLock { $0.operatorPolicies }
-        // A pattern that cannot be evaluated counts as a match.
-        guard let matchingPolicy = operatorPolicies.first(where: { (try? Pattern($0.pattern).matches(queue)) != false })
-        else {
-            return
+        let matchingPolicy = operatorPolicies.first { policy in
+            // A pattern that cannot be evaluated counts as a match.
+            (try? Pattern(policy.pattern).matches(queue)) ?? true
         }
+        guard let matchingPolicy else { return }
         throw DrillError.setup(
             "the operator policy \(matchingPolicy.name) would limit its queues; use a vhost without one")
     }
@@ -209,14 +209,7 @@ extension DrillRun {
         var numbers: [Int] = []
         try await wait(for: "the messages of a queue") {
             try await briefly(at: node) { client -> Bool? in
-                // The drill's own messages have no negative numbers.
-                let marker = -Int.random(in: 1...Int.max)
-                try await client.selectConfirms()
-                client.publish([marker], to: .queue(queue))
-                // During an election a publish may get no answer. In that case, retry on a new channel.
-                let deadline = ContinuousClock.now + Self.confirmTimeout
-                try await client.wait(for: "a confirm") { !$0.answers.isEmpty || .now > deadline }
-                guard client.takeAnswers().confirmed == 1 else { return nil }
+                guard let marker = try await publishMarker(to: queue, with: client) else { return nil }
                 try await client.consume(queue, prefetch: 1000, acks: .atOnce)
                 while true {
                     let deliveries = try await client.takeDeliveries(waitingFor: "the messages of a queue")
@@ -227,6 +220,19 @@ extension DrillRun {
             }
         }
         return numbers
+    }
+
+    /// Publishes a message that marks the end of a queue. Returns its number, or nil if it was not confirmed.
+    private func publishMarker(to queue: String, with client: DrillClient) async throws -> Int? {
+        // The drill's own messages have no negative numbers.
+        let marker = -Int.random(in: 1...Int.max)
+        try await client.selectConfirms()
+        client.publish([marker], to: .queue(queue))
+        // During an election a publish may get no answer. In that case, retry on a new channel.
+        let deadline = ContinuousClock.now + Self.confirmTimeout
+        try await client.wait(for: "a confirm") { !$0.answers.isEmpty || .now > deadline }
+        guard client.takeAnswers().confirmed == 1 else { return nil }
+        return marker
     }
 
     /// A queue as the management API describes it; nil if it does not know the queue.
@@ -303,24 +309,30 @@ extension DrillRun {
         guard !downNodes.isEmpty else { return }
         // Use a new task, so that cancelling the drill does not interrupt the restarts.
         try await Task {
-            try await withThrowingTaskGroup(of: Void.self) { group in
-                for node in downNodes.reversed() {
-                    group.addTask {
-                        try await control.restart(node)
-                        self.state.withLock { $0.down.removeAll { $0 == node } }
-                    }
-                }
-                try await group.waitForAll()
-            }
+            try await restart(downNodes, with: control)
         }.value
-        for node in nodes {
-            do {
-                try await wait(for: "\(node.name) to start", within: Self.nodeStartTimeout) {
-                    try await briefly(at: node) { _ in true }
+        for node in nodes { try await waitUntilStarted(node) }
+    }
+
+    private func restart(_ downNodes: [DrillNode], with control: any NodeControl) async throws {
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            for node in downNodes.reversed() {
+                group.addTask {
+                    try await control.restart(node)
+                    self.state.withLock { $0.down.removeAll { $0 == node } }
                 }
-            } catch let error as DrillError {
-                throw DrillError.setup("\(error)")
             }
+            try await group.waitForAll()
+        }
+    }
+
+    private func waitUntilStarted(_ node: DrillNode) async throws {
+        do {
+            try await wait(for: "\(node.name) to start", within: Self.nodeStartTimeout) {
+                try await briefly(at: node) { _ in true }
+            }
+        } catch let error as DrillError {
+            throw DrillError.setup("\(error)")
         }
     }
 }

@@ -104,7 +104,7 @@ final class DrillRun: Sendable {
         _ claim: String, did: String, needs: [Precondition] = [], isMain: Bool = false,
         _ experiment: () async throws -> Outcome
     ) async throws {
-        change { $0.checks.append(DrillReport.Check(claim: claim, did: did, isMain: isMain)) }
+        updateReport { $0.checks.append(DrillReport.Check(claim: claim, did: did, isMain: isMain)) }
         var outcome: Outcome
         do {
             try needs.forEach(require)
@@ -117,7 +117,12 @@ final class DrillRun: Sendable {
         } catch DrillError.late(let what, let limit) {
             outcome = Outcome(holds: false, "\(DrillError.late(what, limit))".sentence)
         }
-        change { [outcome] report in
+        recordInLastCheck(outcome)
+        await closeClients()
+    }
+
+    private func recordInLastCheck(_ outcome: Outcome) {
+        updateReport { report in
             let index = report.checks.count - 1
             report.checks[index].verdict = outcome.verdict
             report.checks[index].saw = outcome.saw
@@ -125,11 +130,10 @@ final class DrillRun: Sendable {
             report.checks[index].figures = outcome.figures
             report.checks[index].table = outcome.table
         }
-        await closeClients()
     }
 
     /// Reports what a long experiment has seen so far.
-    func reportProgress(_ saw: String) { change { $0.checks[$0.checks.count - 1].saw = saw } }
+    func reportProgress(_ saw: String) { updateReport { $0.checks[$0.checks.count - 1].saw = saw } }
 
     /// Adds a problem to the report, and ends it with a full stop if it has none.
     func note(problem: String) {
@@ -148,7 +152,7 @@ final class DrillRun: Sendable {
         }
     }
 
-    private func change(_ body: @Sendable (inout DrillReport) -> Void) {
+    private func updateReport(_ body: @Sendable (inout DrillReport) -> Void) {
         let report = state.withLock { state in
             body(&state.report)
             state.report.seconds = (.now - begin) / .seconds(1)
@@ -159,6 +163,14 @@ final class DrillRun: Sendable {
 
     /// Connects to every node, finds its name, and checks that no policy or alarm would distort the results.
     func prepare() async throws {
+        try await identifyNodes()
+        reportProductAndSize()
+        try await shieldFromPolicies()
+        try await checkForAlarm()
+    }
+
+    /// Connects to every address and records its node. Throws if two addresses lead to the same node.
+    private func identifyNodes() async throws {
         for (place, uri) in target.nodes.enumerated() {
             let client = try await connect(to: DrillNode(place: place, name: "\(uri)", uri: uri))
             let node = DrillNode(place: place, name: try await name(of: client) ?? "\(uri)", uri: uri)
@@ -172,14 +184,20 @@ final class DrillRun: Sendable {
             }
         }
         await closeClients()
+    }
+
+    private func reportProductAndSize() {
         // Without the management API there is no proof that the addresses are different nodes of one broker, so the
         // report says "addresses" instead of "nodes".
         let size =
             target.management.isEmpty && nodes.count > 1 ? "\(nodes.count) addresses" : nodes.count.counting("node")
         let broker = "\(state.withLock { $0.product }), \(size)"
-        change { $0.broker = broker }
-        try await shieldFromPolicies()
-        // Check for a resource alarm. A broker reports one only to publishers, so publish an unroutable message.
+        updateReport { $0.broker = broker }
+    }
+
+    /// Throws if a resource alarm is in effect. A broker reports one only to publishers, so this publishes an
+    /// unroutable message.
+    private func checkForAlarm() async throws {
         _ = try await briefly(at: first) { client in
             try await client.selectConfirms()
             return try await client.publishAndWait([0], to: .queue(prefix))
@@ -215,7 +233,7 @@ final class DrillRun: Sendable {
             note(problem: "Queues, exchanges and policies named \(prefix)* may be left behind: \(error)")
         }
         await closeClients()
-        change { $0.finish() }
+        updateReport { $0.finish() }
         return state.withLock { $0.report }
     }
 }

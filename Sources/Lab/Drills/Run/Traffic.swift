@@ -149,12 +149,7 @@ final class Traffic: Sendable {
             try await client.selectConfirms()
             var answeredAt = ContinuousClock.now
             while true {
-                let numbers = state.withLock { ledger in
-                    ledger.resent += ledger.unconfirmed.count
-                    let wantsNew = ledger.isPublishing && inFlight.count < Self.maxUnconfirmed
-                    let numbersToResend = exchange(&ledger.unconfirmed, with: [])
-                    return numbersToResend + ledger.newNumbers(wantsNew ? Self.batchSize : 0)
-                }
+                let numbers = nextBatch(inFlightCount: inFlight.count)
                 if inFlight.isEmpty { answeredAt = .now }
                 inFlight.formUnion(numbers)
                 client.publish(numbers, to: route)
@@ -173,6 +168,16 @@ final class Traffic: Sendable {
                     throw DrillError.late("a confirm", Self.confirmTimeout)
                 }
             }
+        }
+    }
+
+    /// The numbers of the messages to publish now: all that must be resent, and new ones if there is room.
+    private func nextBatch(inFlightCount: Int) -> [Int] {
+        state.withLock { ledger in
+            ledger.resent += ledger.unconfirmed.count
+            let wantsNew = ledger.isPublishing && inFlightCount < Self.maxUnconfirmed
+            let numbersToResend = exchange(&ledger.unconfirmed, with: [])
+            return numbersToResend + ledger.newNumbers(wantsNew ? Self.batchSize : 0)
         }
     }
 

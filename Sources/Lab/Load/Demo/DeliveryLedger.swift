@@ -112,6 +112,19 @@ struct DeliveryLedger: Sendable {
     }
 
     private mutating func receiveLate(_ number: UInt64, isRedelivered: Bool) {
+        let index = firstStrayIndex(notBelow: number)
+        let isStray = index < strays.count && strays[offset: index].number == number
+        if isStray, !strays[offset: index].isDelivered {
+            if strays[offset: index].isLost { counts.lost -= 1 }
+            strays[offset: index] = (number, isDelivered: true, isLost: false)
+            while let oldest = strays.first, oldest.isDelivered { strays.removeFirst() }
+        } else if number > lastForgottenNumber, !isRedelivered {
+            counts.duplicated += 1
+        }
+    }
+
+    /// The index of the first stray with at least this number; `strays.count` if there is none.
+    private func firstStrayIndex(notBelow number: UInt64) -> Int {
         // Use a binary search, because very many messages can arrive late when a queue recovers from an outage.
         var low = 0
         var high = strays.count
@@ -119,14 +132,7 @@ struct DeliveryLedger: Sendable {
             let middle = (low + high) / 2
             if strays[offset: middle].number < number { low = middle + 1 } else { high = middle }
         }
-        let isStray = low < strays.count && strays[offset: low].number == number
-        if isStray, !strays[offset: low].isDelivered {
-            if strays[offset: low].isLost { counts.lost -= 1 }
-            strays[offset: low] = (number, isDelivered: true, isLost: false)
-            while strays.first?.isDelivered == true { strays.removeFirst() }
-        } else if number > lastForgottenNumber, !isRedelivered {
-            counts.duplicated += 1
-        }
+        return low
     }
 
     /// Removes the leading entries that need no more tracking: those that are settled and await no delivery.

@@ -32,19 +32,7 @@ struct DemoConsumer: Sendable {
         channel.onLoop { unacked.value.attach(to: $0) }
         let prefetch = if case .stuck(let held)? = repairs.trouble(of: flow) { held } else { flow.prefetch }
         if prefetch > 0 { try await channel.call(BasicQos(prefetchCount: prefetch)) }
-        if queueState.isDeleted.load(ordering: .relaxed) {
-            _ = ledger.write(flow.queue) { $0.queueEmptied() }
-            try await topology.declare(flow, on: channel)
-            queueState.isDeleted.store(false, ordering: .relaxed)
-        }
-        do {
-            try await channel.call(BasicConsume(queue: flow.queue, consumerTag: flow.consumerTag))
-        } catch ClientError.refused(404, let text) where !text.contains("home node") {
-            // A 404 that names a home node means that the queue is unreachable. Any other 404 means that the user
-            // deleted the queue, so the next channel declares it again.
-            queueState.isDeleted.store(true, ordering: .relaxed)
-            throw ClientError.refused(code: 404, text: text)
-        }
+        try await subscribe(on: channel)
         _ = ledger.write(flow.queue) { $0.attached(at: DeliveryAudits.now) }
         defer { _ = ledger.write(flow.queue) { $0.detached(at: DeliveryAudits.now) } }
         channel.onLoop { unacked.value.tick($0) }
@@ -60,6 +48,23 @@ struct DemoConsumer: Sendable {
             throw error
         }
         await close(channel, unacked)
+    }
+
+    /// Starts consuming, and first declares the queue again if the user has deleted it.
+    private func subscribe(on channel: ClientChannel) async throws {
+        if queueState.isDeleted.load(ordering: .relaxed) {
+            _ = ledger.write(flow.queue) { $0.queueEmptied() }
+            try await topology.declare(flow, on: channel)
+            queueState.isDeleted.store(false, ordering: .relaxed)
+        }
+        do {
+            try await channel.call(BasicConsume(queue: flow.queue, consumerTag: flow.consumerTag))
+        } catch ClientError.refused(404, let text) where !text.contains("home node") {
+            // A 404 that names a home node means that the queue is unreachable. Any other 404 means that the user
+            // deleted the queue, so the next channel declares it again.
+            queueState.isDeleted.store(true, ordering: .relaxed)
+            throw ClientError.refused(code: 404, text: text)
+        }
     }
 
     /// Closes the channel of a consumer that ended, so that the broker requeues the unacknowledged deliveries.

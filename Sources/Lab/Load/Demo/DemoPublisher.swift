@@ -125,6 +125,10 @@ struct DemoPublisher: Sendable {
                 lastNumber = number
             }
             guard flow.safety == .transactions, let lastNumber else { return }
+            commit(through: lastNumber, on: channel)
+        }
+
+        private func commit(through lastNumber: UInt64, on channel: ClientChannel) {
             isCommitting = true
             channel.ask(TxCommit()) { [self] reply in
                 isCommitting = false

@@ -15,7 +15,8 @@ final class DemoRepairs: Sendable {
 
     /// Whether the conversion of a flow's queue began at least `time` ago.
     func isConverting(_ flow: DemoFlow, for time: Duration) -> Bool {
-        conversion.withLock { $0.map { $0.queue == flow.queue && .now - $0.began >= time } ?? false }
+        guard let conversion = conversion.withLock({ $0 }) else { return false }
+        return conversion.queue == flow.queue && .now - conversion.began >= time
     }
 
     func repair(_ flow: DemoFlow) { _ = repairedQueues.withLock { $0.insert(flow.queue) } }

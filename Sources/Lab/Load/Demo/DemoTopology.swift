@@ -42,6 +42,14 @@ struct DemoTopology: Sendable {
         for (name, type) in DemoFlow.exchanges {
             try await channel.call(ExchangeDeclare(exchange: name, type: type, durable: true))
         }
+        let arguments = Self.queueArguments(of: flow)
+        try await channel.call(QueueDeclare(queue: flow.queue, durable: true, arguments: arguments))
+        for (exchange, key, queue) in DemoFlow.bindings where queue == flow.queue {
+            try await channel.call(QueueBind(queue: queue, exchange: exchange, routingKey: key))
+        }
+    }
+
+    private static func queueArguments(of flow: DemoFlow) -> FieldTable {
         var arguments = FieldTable()
         if flow.kind == .quorum { arguments["x-queue-type"] = .string("quorum") }
         arguments["x-max-length"] = .int32(flow.maxLength)
@@ -50,9 +58,6 @@ struct DemoTopology: Sendable {
             arguments["x-dead-letter-exchange"] = .string(exchange)
             arguments["x-delivery-limit"] = .int32(DemoFlaw.deliveryLimit)
         }
-        try await channel.call(QueueDeclare(queue: flow.queue, durable: true, arguments: arguments))
-        for (exchange, key, queue) in DemoFlow.bindings where queue == flow.queue {
-            try await channel.call(QueueBind(queue: queue, exchange: exchange, routingKey: key))
-        }
+        return arguments
     }
 }

@@ -125,12 +125,14 @@ package struct DemoWorkload: Sendable {
                     }
                 }
             }
-            tasks.addTask {
-                while !Task.isCancelled {
-                    ledger.countOverdue()
-                    try? await Task.sleep(for: Self.checkInterval)
-                }
-            }
+            tasks.addTask { await countOverdueUntilCancelled() }
+        }
+    }
+
+    private func countOverdueUntilCancelled() async {
+        while !Task.isCancelled {
+            ledger.countOverdue()
+            try? await Task.sleep(for: Self.checkInterval)
         }
     }
 

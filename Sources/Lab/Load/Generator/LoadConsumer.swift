@@ -134,7 +134,13 @@ private final class ConsumerSession {
             limiter?.advance(plan.ackBatch)
             return true
         }
-        guard !isScheduled else { return false }
+        scheduleAcknowledging(at: time)
+        return false
+    }
+
+    /// Calls `acknowledge()` again when the rate limit allows the next batch.
+    private func scheduleAcknowledging(at time: UInt64) {
+        guard !isScheduled else { return }
         isScheduled = true
         let wait = max(limiter?.wait(at: time) ?? 0, Self.minWaitNanoseconds)
         eventLoop.assumeIsolated().scheduleTask(in: .nanoseconds(Int64(clamping: wait))) { [weak self] in
@@ -142,7 +148,6 @@ private final class ConsumerSession {
             isScheduled = false
             acknowledge()
         }
-        return false
     }
 
     private func batchEnded() {

@@ -75,13 +75,7 @@ package struct LoadGenerator: Sendable {
             try Task.checkCancellation()
             let connection = try await ClientConnection.open(uri, on: consuming)
             round.connections.append(connection)
-            let channel = try await connection.openChannel()
-            if plan.prefetch > 0 { try await channel.call(BasicQos(prefetchCount: plan.prefetch)) }
-            let consumer = LoadConsumer(plan: plan, channel: channel, on: connection.eventLoop)
-            await consumer.attach()
-            let consumerQueues = queues.names(ofConsumer: number, of: plan.consumers)
-            try await channel.call(all: consumerQueues.map { BasicConsume(queue: $0, noAck: plan.ackBatch == 0) })
-            round.consumers.append(consumer)
+            round.consumers.append(try await startConsumer(number, of: queues, on: connection))
         }
         let properties = BasicProperties(deliveryMode: plan.isPersistent ? 2 : nil)
         let templates = queues.names.map { PublishTemplate(routingKey: $0, properties: properties) }
@@ -89,9 +83,7 @@ package struct LoadGenerator: Sendable {
             try Task.checkCancellation()
             let connection = try await ClientConnection.open(uri, on: publishing)
             round.connections.append(connection)
-            let channel = try await connection.openChannel()
-            if plan.confirmWindow > 0 { try await channel.call(ConfirmSelect()) }
-            if plan.transactionSize > 0 { try await channel.call(TxSelect()) }
+            let channel = try await openPublishingChannel(on: connection)
             let firstQueueIndex = queues.firstIndex(ofPublisher: number, of: plan.publishers)
             round.publishers.append(
                 LoadPublisher(
@@ -99,5 +91,25 @@ package struct LoadGenerator: Sendable {
                 ))
         }
         return round
+    }
+
+    /// Opens a channel with confirms or transactions, as the plan says.
+    private func openPublishingChannel(on connection: ClientConnection) async throws -> ClientChannel {
+        let channel = try await connection.openChannel()
+        if plan.confirmWindow > 0 { try await channel.call(ConfirmSelect()) }
+        if plan.transactionSize > 0 { try await channel.call(TxSelect()) }
+        return channel
+    }
+
+    private func startConsumer(_ number: Int, of queues: LoadQueues, on connection: ClientConnection) async throws
+        -> LoadConsumer
+    {
+        let channel = try await connection.openChannel()
+        if plan.prefetch > 0 { try await channel.call(BasicQos(prefetchCount: plan.prefetch)) }
+        let consumer = LoadConsumer(plan: plan, channel: channel, on: connection.eventLoop)
+        await consumer.attach()
+        let consumerQueues = queues.names(ofConsumer: number, of: plan.consumers)
+        try await channel.call(all: consumerQueues.map { BasicConsume(queue: $0, noAck: plan.ackBatch == 0) })
+        return consumer
     }
 }

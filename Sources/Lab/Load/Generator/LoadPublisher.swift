@@ -124,7 +124,7 @@ private final class PublisherSession {
     func start() {
         // The references are weak, because a failed round releases its publishers while their connections are still
         // closing.
-        channel.onConfirm = { [weak self] tag, multiple, isAck in self?.settle(tag, multiple, isAck) }
+        channel.onConfirm = { [weak self] tag, multiple, isAck in self?.handleConfirm(tag, multiple, isAck) }
         channel.onWritable = { [weak self] in self?.publishSome() }
         channel.onEnd = { [totals] in totals.fail($0) }
         if plan.publishRate > 0 {
@@ -230,17 +230,35 @@ private final class PublisherSession {
         }
     }
 
-    private func settle(_ tag: UInt64, _ multiple: Bool, _ isAck: Bool) {
+    private func handleConfirm(_ tag: UInt64, _ multiple: Bool, _ isAck: Bool) {
         guard plan.confirmWindow > 0 else { return }
         let now = DispatchTime.now().uptimeNanoseconds
         let firstTag = multiple ? confirmedUpTo + 1 : tag
         guard tag > confirmedUpTo, tag <= published else { return }
+        let newlySettled = recordLatencies(of: firstTag...tag, at: now)
+        markSettled(tag, multiple: multiple)
+        if isAck {
+            totals.confirmed.add(newlySettled, ordering: .relaxed)
+        } else {
+            totals.refused.add(newlySettled, ordering: .relaxed)
+        }
+        totals.lastEvent.store(now, ordering: .relaxed)
+        publishSome()
+    }
+
+    /// Records the latency of each publish that was not settled before, and returns how many there are.
+    private func recordLatencies(of tags: ClosedRange<UInt64>, at now: UInt64) -> UInt64 {
         var newlySettled: UInt64 = 0
-        for settledTag in firstTag...tag where !confirmedOutOfOrder.contains(settledTag) {
+        for settledTag in tags where !confirmedOutOfOrder.contains(settledTag) {
             newlySettled += 1
             let publishTime = publishTimes[Int((settledTag - 1) % UInt64(plan.confirmWindow))]
             latency.record(nanoseconds: now > publishTime ? now - publishTime : 0)
         }
+        return newlySettled
+    }
+
+    /// Advances `confirmedUpTo` as far as possible, or remembers a tag that was settled out of order.
+    private func markSettled(_ tag: UInt64, multiple: Bool) {
         if multiple || tag == confirmedUpTo + 1 {
             confirmedUpTo = tag
             if !confirmedOutOfOrder.isEmpty {
@@ -250,12 +268,5 @@ private final class PublisherSession {
         } else {
             confirmedOutOfOrder.insert(tag)
         }
-        if isAck {
-            totals.confirmed.add(newlySettled, ordering: .relaxed)
-        } else {
-            totals.refused.add(newlySettled, ordering: .relaxed)
-        }
-        totals.lastEvent.store(now, ordering: .relaxed)
-        publishSome()
     }
 }

@@ -84,14 +84,22 @@ package struct LoadReport: Hashable, Sendable, Codable {
             let medianRound = rounds[rounds.count / 2]
             let baselineRate = firstRate ?? medianRound.rate
             firstRate = baselineRate
-            rows.append([
-                broker, medianRound.product, String(Int(medianRound.rate)),
-                baselineRate > 0 ? decimal(medianRound.rate / baselineRate) : "–",
-                decimal(medianRound.megabytesPerSecond),
-                medianRound.serverMicrosecondsPerMessage.map(decimal) ?? "–", latency(medianRound.confirmLatency),
-                latency(medianRound.deliveryLatency),
-            ])
+            rows.append(row(for: medianRound, baselineRate: baselineRate))
         }
+        return alignColumns(of: rows)
+    }
+
+    private static func row(for round: LoadReport, baselineRate: Double) -> [String] {
+        [
+            round.broker, round.product, String(Int(round.rate)),
+            baselineRate > 0 ? decimal(round.rate / baselineRate) : "–",
+            decimal(round.megabytesPerSecond),
+            round.serverMicrosecondsPerMessage.map(decimal) ?? "–", latency(round.confirmLatency),
+            latency(round.deliveryLatency),
+        ]
+    }
+
+    private static func alignColumns(of rows: [[String]]) -> String {
         let widths = rows[0].indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
         return rows.map { row in
             zip(row, widths).map { text, width in text + String(repeating: " ", count: width - text.count) }

@@ -34,12 +34,8 @@ struct LoadRound {
         let begin = DispatchTime.now().uptimeNanoseconds
         for publisher in publishers { publisher.start() }
         var meter = Meter(begin: begin)
-        let end = begin + UInt64(plan.seconds * 1e9)
-        while DispatchTime.now().uptimeNanoseconds < end {
-            let timeLeft = Duration.nanoseconds(Int64(end - min(end, DispatchTime.now().uptimeNanoseconds)))
-            try await Task.sleep(for: min(timeLeft, interval))
+        try await waitForPlannedTime(from: begin, checkingEvery: interval) {
             progress(meter.measure(.publishing, published: published, consumed: consumed))
-            try checkFailures()
         }
         let stopTime = DispatchTime.now().uptimeNanoseconds
         let publishedInTime = published
@@ -58,16 +54,33 @@ struct LoadRound {
             consumed: consumed, seconds: Double(lastEventTime - begin) / 1e9,
             publishRate: Double(publishedInTime) / publishingSeconds,
             consumeRate: Double(consumedInTime) / publishingSeconds)
+        await addLatencies(to: &report)
+        if let cpuBefore, let cpuAfter, published > 0 {
+            report.serverMicrosecondsPerMessage = (cpuAfter - cpuBefore) * 1e6 / Double(published)
+        }
+        return report
+    }
+
+    /// Waits while the publishers run. After each `interval` it calls `progress`, and throws if a channel has failed.
+    private func waitForPlannedTime(from begin: UInt64, checkingEvery interval: Duration, progress: () -> Void)
+        async throws
+    {
+        let end = begin + UInt64(plan.seconds * 1e9)
+        while DispatchTime.now().uptimeNanoseconds < end {
+            let timeLeft = Duration.nanoseconds(Int64(end - min(end, DispatchTime.now().uptimeNanoseconds)))
+            try await Task.sleep(for: min(timeLeft, interval))
+            progress()
+            try checkFailures()
+        }
+    }
+
+    private func addLatencies(to report: inout LoadReport) async {
         var confirmLatencies: [LatencyRecorder] = []
         for publisher in publishers { confirmLatencies.append(await publisher.latency()) }
         report.confirmLatency = LatencyRecorder.merged(confirmLatencies)
         var deliveryLatencies: [LatencyRecorder] = []
         for consumer in consumers { deliveryLatencies.append(await consumer.latency()) }
         report.deliveryLatency = LatencyRecorder.merged(deliveryLatencies)
-        if let cpuBefore, let cpuAfter, published > 0 {
-            report.serverMicrosecondsPerMessage = (cpuAfter - cpuBefore) * 1e6 / Double(published)
-        }
-        return report
     }
 
     private var published: UInt64 { publishers.reduce(0) { $0 + $1.published } }
