@@ -61,7 +61,7 @@ struct AuditCommand: AsyncParsableCommand, Subcommand {
     func validate() throws {
         if listRules, format != .text { throw ValidationError("--list-rules prints only text") }
         if let upgradeTo {
-            guard Release(upgradeTo).map(Release.targets.contains) == true else {
+            guard let release = Release(upgradeTo), Release.targets.contains(release) else {
                 throw ValidationError(
                     "--upgrade-to: use one of \(Release.targets.map(\.description).joined(separator: ", "))")
             }
@@ -82,15 +82,22 @@ struct AuditCommand: AsyncParsableCommand, Subcommand {
     }
 
     func run() async throws {
-        if listRules {
-            for rule in Rule.allCases {
-                print(rule.rawValue.padding(toLength: 30, withPad: " ", startingAt: 0) + rule.summary)
-            }
-            return
-        }
+        if listRules { return printRules() }
         if let goal = upgradeTo.flatMap(Release.init) { return try await printChecklist(for: goal) }
         let ignores = try ignoreList()
-        let report = AuditReport(try await survey(), ignoring: ignores)
+        let report = AuditReport(try await readSnapshot(), ignoring: ignores)
+        try printReport(report)
+        try failIfNeeded(worst: report.findings.map(\.severity).max(), isComplete: report.grade != nil)
+    }
+
+    private func printRules() {
+        let nameColumnWidth = 30
+        for rule in Rule.allCases {
+            print(rule.rawValue.padding(toLength: nameColumnWidth, withPad: " ", startingAt: 0) + rule.summary)
+        }
+    }
+
+    private func printReport(_ report: AuditReport) throws {
         switch format {
         case .text: print(report.text.map(\.visible).joined(separator: "\n"))
         case .markdown: print(report.markdown.map(\.visible).joined(separator: "\n"))
@@ -99,7 +106,6 @@ struct AuditCommand: AsyncParsableCommand, Subcommand {
             let uri = file?.addingPercentEncoding(withAllowedCharacters: .urlPathAllowed) ?? report.source
             print(try report.sarif(version: NodeConfiguration.version, uri: uri).printableJSON())
         }
-        try exit(worst: report.findings.map(\.severity).max(), isComplete: report.grade != nil)
     }
 
     private func printChecklist(for goal: Release) async throws {
@@ -110,7 +116,7 @@ struct AuditCommand: AsyncParsableCommand, Subcommand {
         }
         let checklist: UpgradeChecklist
         if file != nil {
-            do { checklist = try make(UpgradeSnapshot(try await survey())) } catch let error as EndpointError {
+            do { checklist = try make(UpgradeSnapshot(try await readSnapshot())) } catch let error as EndpointError {
                 throw Failure("--upgrade-to: \(error.reason)", .usage)
             }
         } else {
@@ -121,27 +127,18 @@ struct AuditCommand: AsyncParsableCommand, Subcommand {
         print(
             format == .json ? try checklist.json.printableJSON() : checklist.text.map(\.visible).joined(separator: "\n")
         )
-        try exit(worst: checklist.severity, isComplete: checklist.gaps.isEmpty)
+        try failIfNeeded(worst: checklist.severity, isComplete: checklist.gaps.isEmpty)
     }
 
-    private func exit(worst: Severity?, isComplete: Bool) throws {
+    private func failIfNeeded(worst: Severity?, isComplete: Bool) throws {
         guard let level = failOn.findingSeverity else { return }
         let reachesLevel = worst.map { $0 >= level } ?? false
         if !isComplete || reachesLevel { throw ExitCode(ExitStatus.no.rawValue) }
     }
 
-    private func survey() async throws -> BrokerSnapshot {
+    private func readSnapshot() async throws -> BrokerSnapshot {
         if let file {
-            let path = try StandardStream.path(toRead: file)
-            let survey: BrokerSnapshot
-            do throws(EndpointError) {
-                survey = BrokerSnapshot(try DefinitionsSource.read(file: path).definitions, file: path, vhost: vhost)
-            } catch {
-                guard case .notBegun(_, let reason) = error else { throw error.failure }
-                throw Failure("--file: \(reason)", .usage)
-            }
-            guard survey.isEmpty else { return survey }
-            throw Failure("--file: \(file) has no queue or exchange\(vhost.map { " in vhost '\($0)'" } ?? "")", .usage)
+            return try snapshot(ofFile: file)
         }
         return try await remote.adding(addresses, for: .reading).withEndpoint { endpoint, target in
             do throws(EndpointError) {
@@ -151,6 +148,19 @@ struct AuditCommand: AsyncParsableCommand, Subcommand {
                 throw Failure("--vhost: \(error.message)", .usage)
             }
         }
+    }
+
+    private func snapshot(ofFile file: String) throws -> BrokerSnapshot {
+        let path = try StandardStream.path(toRead: file)
+        let survey: BrokerSnapshot
+        do throws(EndpointError) {
+            survey = BrokerSnapshot(try DefinitionsSource.read(file: path).definitions, file: path, vhost: vhost)
+        } catch {
+            guard case .notBegun(_, let reason) = error else { throw error.failure }
+            throw Failure("--file: \(reason)", .usage)
+        }
+        guard survey.isEmpty else { return survey }
+        throw Failure("--file: \(file) has no queue or exchange\(vhost.map { " in vhost '\($0)'" } ?? "")", .usage)
     }
 
     private func ignoreList() throws -> IgnoreList {

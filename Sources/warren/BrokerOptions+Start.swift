@@ -24,17 +24,15 @@ extension BrokerOptions {
         if let access = access(of: login.user) { Main.standardError(access) }
         let path = ephemeral ? nil : data ?? defaultData
         let options = path.map { DataOptions(path: $0, sync: sync.mode, salvages: salvage) }
-        var ports = chosenPorts
-        ports.amqp = amqpPort ?? defaultPort
-        ports.http = httpPort ?? defaultHTTPPort
-        if tls != nil { ports.addTLS(nodes: nodeCount, isOnly: isTLSOnly) }
-        try ports.checkOverlap(nodes: nodeCount)
+        let ports = try listeningPorts(
+            defaultAMQP: defaultPort, defaultHTTP: defaultHTTPPort, hasTLS: tls != nil, isTLSOnly: isTLSOnly)
         do {
             var settings = settings(users: users, log)
             settings.management.tls = tls
             let services = try await RunningServices.start(
                 ClusterOptions(nodes: nodeCount, host: bind, data: options, allowsFaults: faults), ports: ports,
-                node: settings.node, management: settings.management, trouble: Self.say, progress: Self.progress())
+                node: settings.node, management: settings.management, trouble: Self.printUnlessOnScreen,
+                progress: Self.progressReporter())
             do {
                 return try await services.withMetrics(
                     host: bind, port: metricsPort, isEncrypted: isTLSOnly, settings: settings.management)
@@ -46,40 +44,60 @@ extension BrokerOptions {
         } catch let error as StorageError {
             throw Failure(error.description, .ioError)
         } catch let error as ListenError where error.isTaken {
-            let option = ports.option(of: error.port, nodes: nodeCount) ?? "--amqp-port"
-            throw Failure(
-                """
-                \(error). You can:
-                  use another port:             \(option) 0 (any free one) or \(option) \(min(error.port + 1, 65535))
-                  see what is listening there:  warren http://\(address(15672))
-                """, .unavailable)
+            throw failure(amqpPortTaken: error, among: ports)
         } catch let error as ListenError {
             throw Failure("\(error). Choose an address of this machine with --bind", .unavailable)
         } catch let error as ManagementListenError {
-            let option = ports.option(of: error.port, nodes: nodeCount) ?? "--http-port"
-            let scheme = option == "--https-port" ? "https" : "http"
-            throw Failure(
-                """
-                \(error). You can:
-                  use another port:             \(option) 0 (any free one) or \(option) \(min(error.port + 1, 65535))
-                  see what is listening there:  warren \(scheme)://\(address(error.port))
-                """, .unavailable)
+            throw failure(managementPortUnavailable: error, among: ports)
         }
+    }
+
+    /// The ports to listen on. Throws if any of them overlap.
+    private func listeningPorts(defaultAMQP: Int, defaultHTTP: Int?, hasTLS: Bool, isTLSOnly: Bool) throws
+        -> BrokerPorts
+    {
+        var ports = chosenPorts
+        ports.amqp = amqpPort ?? defaultAMQP
+        ports.http = httpPort ?? defaultHTTP
+        if hasTLS { ports.addTLS(nodes: nodeCount, isOnly: isTLSOnly) }
+        try ports.checkOverlap(nodes: nodeCount)
+        return ports
+    }
+
+    private func failure(amqpPortTaken error: ListenError, among ports: BrokerPorts) -> Failure {
+        let option = ports.option(of: error.port, nodes: nodeCount) ?? "--amqp-port"
+        return Failure(
+            """
+            \(error). You can:
+              use another port:             \(option) 0 (any free one) or \(option) \(min(error.port + 1, 65535))
+              see what is listening there:  warren http://\(address(15672))
+            """, .unavailable)
+    }
+
+    private func failure(managementPortUnavailable error: ManagementListenError, among ports: BrokerPorts) -> Failure {
+        let option = ports.option(of: error.port, nodes: nodeCount) ?? "--http-port"
+        let scheme = option == "--https-port" ? "https" : "http"
+        return Failure(
+            """
+            \(error). You can:
+              use another port:             \(option) 0 (any free one) or \(option) \(min(error.port + 1, 65535))
+              see what is listening there:  warren \(scheme)://\(address(error.port))
+            """, .unavailable)
     }
 
     private func address(_ port: Int) -> String { "\(bind):\(port)".bracketingHost }
 
     /// Writes to standard error, unless the console uses the screen.
-    @Sendable private static func say(_ text: String) {
+    @Sendable private static func printUnlessOnScreen(_ text: String) {
         if !Screen.isAvailable { Main.standardError("warren: \(text)") }
     }
 
     /// Reports the progress of reading a journal, if that takes more than a second.
-    private static func progress() -> @Sendable (DataDirectory.Progress) -> Void {
+    private static func progressReporter() -> @Sendable (DataDirectory.Progress) -> Void {
         let startedAt = ContinuousClock.now
         return { progress in
             guard progress.total > 0, ContinuousClock.now - startedAt > .seconds(1) else { return }
-            say("reading segment \(progress.segments) of \(progress.total) …")
+            printUnlessOnScreen("reading segment \(progress.segments) of \(progress.total) …")
         }
     }
 }

@@ -100,7 +100,8 @@ struct BrokerOptions: ParsableArguments {
                 ("--segment-size", segmentKiB != defaults.segmentKiB),
             ]
             let portOptions = chosenPorts.named.map { ($0.option, $0.port != nil) }
-            return (options + portOptions).first { _, isGiven in isGiven }?.0
+            guard let (name, _) = (options + portOptions).first(where: { _, isGiven in isGiven }) else { return nil }
+            return name
         }
     }
 
@@ -114,18 +115,22 @@ struct BrokerOptions: ParsableArguments {
             throw ValidationError("--http-host '\(name)' is not a host name: use one like mq.example.com")
         }
         if faults, nodes == 1 { throw ValidationError("--faults requires a cluster: use --nodes 3") }
-        for (name, port) in chosenPorts.named {
-            // Each further node uses the next port, and the last node's port must not exceed 65535.
-            let highestPort = 65536 - (nodes ?? 1)
-            guard let port, !(0...highestPort).contains(port) else { continue }
-            throw ValidationError("\(name) \(port) is not a port: use 0 (any free one) to \(highestPort)")
-        }
+        try validatePorts()
         if !(16...1_048_576).contains(memoryLimitMiB) {
             throw ValidationError("--memory-limit \(memoryLimitMiB): use 16 to 1048576 MiB")
         }
         let sizes = Self.segmentKiBRange
         if !sizes.contains(segmentKiB) {
             throw ValidationError("--segment-size \(segmentKiB): use \(sizes.lowerBound) to \(sizes.upperBound) KiB")
+        }
+    }
+
+    private func validatePorts() throws {
+        for (name, port) in chosenPorts.named {
+            // Each further node uses the next port, and the last node's port must not exceed 65535.
+            let highestPort = 65536 - (nodes ?? 1)
+            guard let port, !(0...highestPort).contains(port) else { continue }
+            throw ValidationError("\(name) \(port) is not a port: use 0 (any free one) to \(highestPort)")
         }
     }
 

@@ -85,6 +85,13 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
             if format == .prometheus { printLines(PrometheusReport(failureOf: broker).lines) }
             throw error
         }
+        try printReport(of: check, broker: broker)
+        if format != .nagios { try failIfNeeded(after: check) }
+    }
+
+    /// Prints the result in the chosen format.
+    /// - Throws: For Nagios, which has its own exit codes, any exit code other than 0.
+    private func printReport(of check: Check, broker: String) throws {
         switch format {
         case .text: printLines(check.lines)
         case .json: print(try check.document.printableJSON())
@@ -95,6 +102,10 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
             if report.state == .ok { return }
             throw ExitCode(report.state.rawValue)
         }
+    }
+
+    /// Throws if the check found a problem at the `--fail-on` level, or could not finish.
+    private func failIfNeeded(after check: Check) throws {
         if !check.problems(from: failOn.problemSeverity).isEmpty {
             if let delay = check.delay { throw Failure(delay, .no) }
             throw ExitCode(ExitStatus.no.rawValue)
@@ -127,24 +138,9 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
     }
 
     private func answer(_ question: NodeGate.Question, about node: String) async throws {
-        let times = NodeGate.Times(
-            observation: .seconds(question == .safeToStop ? time : 0), wait: .seconds(gate.wait ?? 0),
-            timeout: .seconds(timeout))
         let result: NodeGate
         do {
-            result = try await remote.adding(addresses, for: .reading).withTarget { target in
-                let progress = ProgressLine()
-                defer { progress.end() }
-                do {
-                    return try await NodeGate.observe(
-                        question, node: node, accepting: gate.accept, at: target.endpoints, times: times
-                    ) {
-                        if progress.redraws { progress.show($0) }
-                    }
-                } catch EndpointError.notFound(let what) {
-                    throw Failure("there is no \(what)", .usage)
-                }
-            }
+            result = try await observeGate(question, about: node)
         } catch {
             if format == .json { print(try NodeGate.document(node: node, error: "\(error)").printableJSON()) }
             throw error
@@ -152,6 +148,26 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
         print(
             format == .text ? result.lines.map(\.visible).joined(separator: "\n") : try result.document.printableJSON())
         guard result.isYes else { throw ExitCode(ExitStatus.no.rawValue) }
+    }
+
+    /// Observes the broker until the question about a node is answered, and shows the progress meanwhile.
+    private func observeGate(_ question: NodeGate.Question, about node: String) async throws -> NodeGate {
+        let times = NodeGate.Times(
+            observation: .seconds(question == .safeToStop ? time : 0), wait: .seconds(gate.wait ?? 0),
+            timeout: .seconds(timeout))
+        return try await remote.adding(addresses, for: .reading).withTarget { target in
+            let progress = ProgressLine()
+            defer { progress.end() }
+            do {
+                return try await NodeGate.observe(
+                    question, node: node, accepting: gate.accept, at: target.endpoints, times: times
+                ) {
+                    if progress.redraws { progress.show($0) }
+                }
+            } catch EndpointError.notFound(let what) {
+                throw Failure("there is no \(what)", .usage)
+            }
+        }
     }
 
     private func observe(_ target: RemoteTarget) async throws -> Check {

@@ -12,7 +12,7 @@ enum Confirmation {
         }
         Main.standardError(name == nil ? "Continue? [y/N] " : "Type the queue's name to continue: ", terminator: "")
         let answer = await readAnswer()
-        let isYes = name.map { answer == $0 } ?? ["y", "yes"].contains(answer.lowercased())
+        let isYes = if let name { answer == name } else { ["y", "yes"].contains(answer.lowercased()) }
         guard isYes else { throw Failure(refusal, .no) }
     }
 

@@ -35,6 +35,18 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
     func run() async throws {
         for word in addresses { try WarrenCommand.checkSubcommands(in: [word]) }
         let remote = try remote.adding(addresses)
+        try refuseUnusedOptions(remote)
+        // A password command may hang, so ctrl-c must work meanwhile.
+        if let target = try await ConsoleSession.beforeScreen(isEphemeral: false, remote.target) {
+            let outcome = await Result(ConsoleSession(broker: try target.broker(display), display: display).run)
+            for endpoint in target.endpoints { await endpoint.shutdown() }
+            return try outcome.get()
+        }
+        try await runOnEmbeddedBroker(remote)
+    }
+
+    /// Throws if an option for the embedded broker is given with a remote one, or the other way round.
+    private func refuseUnusedOptions(_ remote: EndpointOptions) throws {
         if remote.namesBroker, let option = try broker.firstGiven {
             throw Failure(
                 "\(option) is for Warren's own broker, which is not started with an address or --context. "
@@ -43,12 +55,10 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
         if !remote.namesBroker, let option = remote.firstGiven {
             throw Failure("\(option) is for a remote broker: specify its address or --context NAME", .usage)
         }
-        // A password command may hang, so ctrl-c must work meanwhile.
-        if let target = try await ConsoleSession.beforeScreen(isEphemeral: false, remote.target) {
-            let outcome = await Result(ConsoleSession(broker: try target.broker(display), display: display).run)
-            for endpoint in target.endpoints { await endpoint.shutdown() }
-            return try outcome.get()
-        }
+    }
+
+    /// Starts a broker in this process, runs the console on it, and stops it again.
+    private func runOnEmbeddedBroker(_ remote: EndpointOptions) async throws {
         var settings = try display.settings(label: broker.data == nil ? "ephemeral" : nil)
         settings.isEmbedded = true
         settings.copiesOwner = broker.identity

@@ -36,7 +36,7 @@ extension MessagesCommand {
             try await operands.remote.withEndpoint { endpoint, target in
                 if !dryRun { try target.checkAllowed(unlock: options.unlock) }
                 let ids = operands.values.map { QueueID(vhost: target.vhost ?? "/", name: $0) }
-                let plans = try await show(ids, at: endpoint)
+                let plans = try await printPlans(ids, at: endpoint)
                 if dryRun { return }
                 if !options.yes, plans.contains(where: { $0.stage != .done }) {
                     try await Confirmation.ask(orFailWith: "nothing was changed")
@@ -46,27 +46,35 @@ extension MessagesCommand {
                     readdressedQueues.insert(plan.names.queue)
                 }
                 for plan in plans {
-                    // Warn of duplicates now. The result mentions them too, but is never printed if this run is killed
-                    // after its last change.
-                    if plan.stage == .interrupted {
-                        Main.standardError("\(plan.names.queue.name): resuming; \(ConversionResult.duplicates)".visible)
-                    }
-                    var order = Conversion.order(for: plan.names.queue, safetyCopies: options.safetyCopies(of: target))
-                    order.allowsConversion = options.allowConversion
-                    order.allowsReaddressing = readdressedQueues.contains(order.from)
-                    let failure = "\(order.from.name) was not converted"
-                    do {
-                        let result = try await convert(order, at: endpoint, by: target.mover)
-                        if result.problem != nil { throw Failure(failure, .no) }
-                    } catch EndpointError.notBegun(_, let reason) {
-                        throw Failure("\(failure): \(reason)", .no)
-                    }
+                    try await carryOut(plan, readdressing: readdressedQueues, at: endpoint, of: target)
                 }
             }
         }
 
+        /// Converts one queue, and throws if that does not succeed.
+        private func carryOut(
+            _ plan: ConversionPlan, readdressing readdressedQueues: Set<QueueID>, at endpoint: RemoteEndpoint,
+            of target: RemoteTarget
+        ) async throws {
+            // Warn of duplicates now. The result mentions them too, but is never printed if this run is killed
+            // after its last change.
+            if plan.stage == .interrupted {
+                Main.standardError("\(plan.names.queue.name): resuming; \(ConversionResult.duplicates)".visible)
+            }
+            var order = Conversion.order(for: plan.names.queue, safetyCopies: options.safetyCopies(of: target))
+            order.allowsConversion = options.allowConversion
+            order.allowsReaddressing = readdressedQueues.contains(order.from)
+            let failure = "\(order.from.name) was not converted"
+            do {
+                let result = try await convert(order, at: endpoint, by: target.mover)
+                if result.problem != nil { throw Failure(failure, .no) }
+            } catch EndpointError.notBegun(_, let reason) {
+                throw Failure("\(failure): \(reason)", .no)
+            }
+        }
+
         /// Prints the plans. No queue is converted unless all can be.
-        private func show(_ ids: [QueueID], at endpoint: RemoteEndpoint) async throws -> [ConversionPlan] {
+        private func printPlans(_ ids: [QueueID], at endpoint: RemoteEndpoint) async throws -> [ConversionPlan] {
             var plans: [ConversionPlan] = []
             for (id, plan) in zip(ids, try await ConversionPlan.read(ids, at: endpoint)) {
                 var lines = ["Queue \(id.name) in vhost \(id.vhost) on \(endpoint.address)"]

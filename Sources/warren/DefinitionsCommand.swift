@@ -86,11 +86,7 @@ struct DefinitionsCommand: Subcommand {
                 if yes { try target.checkAllowed(unlock: unlock) }
                 let request = try await source.request(file: file, vhost: remote.vhost)
                 var comparison = try await request.compare(with: endpoint)
-                Main.standardOutput(comparison.lines.map(\.visible).joined(separator: "\n"))
-                if let warning = comparison.loginWarning { Main.warn(warning) }
-                for sentence in try await SideEffects.read(comparison.changes, at: endpoint).sentences {
-                    Main.warn(sentence.visible)
-                }
+                try await printDifferencesAndWarnings(of: comparison, at: endpoint)
                 if comparison.sentCount > 0 {
                     guard yes else { throw Failure("nothing was sent; add --yes to import", .no) }
                     try await send(comparison, to: endpoint)
@@ -101,6 +97,16 @@ struct DefinitionsCommand: Subcommand {
                 }
                 let missing = comparison.sentCount + comparison.blockedCount
                 if missing > 0 { throw Failure("definitions still missing on the broker: \(missing)", .no) }
+            }
+        }
+
+        private func printDifferencesAndWarnings(of comparison: DefinitionsComparison, at endpoint: RemoteEndpoint)
+            async throws
+        {
+            Main.standardOutput(comparison.lines.map(\.visible).joined(separator: "\n"))
+            if let warning = comparison.loginWarning { Main.warn(warning) }
+            for sentence in try await SideEffects.read(comparison.changes, at: endpoint).sentences {
+                Main.warn(sentence.visible)
             }
         }
 
@@ -146,7 +152,7 @@ struct DefinitionsCommand: Subcommand {
         }
 
         func validate() throws {
-            if from?.contains("@") == true {
+            if let from, from.contains("@") {
                 throw ValidationError("--from does not accept a login; set WARREN_FROM_USER and WARREN_FROM_PASSWORD")
             }
         }

@@ -33,15 +33,8 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
     @OptionGroup(title: "The console") var display: DisplayOptions
 
     func run() async throws {
-        var settings = try display.settings(label: broker.data == nil ? "demo, ephemeral" : "demo")
-        settings.hasTour = Screen.isAvailable
-        // The shop's consumers take milliseconds, and its problems should show within the first seconds.
-        settings.diagnosis.patience = display.patience ?? 3
-        settings.isEmbedded = true
-        var broker = broker
-        broker.nodes = broker.nodes ?? 3
-        broker.holdsFewMessages = true
-        broker.faults = broker.nodeCount > 1
+        var settings = try demoSettings()
+        let broker = demoBroker
         let log = EventLog.ofConsole()
         defer { log?.finish() }
         let services = try await ConsoleSession.beforeScreen(isEphemeral: broker.data == nil) { [broker] in
@@ -57,10 +50,41 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
         }
         for policy in DemoWorkload.policies { try await services.endpoint.setPolicy(policy) }
         services.countClients { workload.counts }
-        var endpoint = services.endpoint
-        endpoint.onPurge = { vhost, queue in if vhost == "/" { workload.purged(queue) } }
         settings.amqpAddress = services.amqpDescription
         settings.copiesOwner = broker.identity
+        let embeddedBroker = try consoleBroker(for: services, settings: settings, reportingTo: workload)
+        let outcome = await Result {
+            guard Screen.isAvailable else { return try await tellStory(on: embeddedBroker, workload) }
+            try await runConsole(on: embeddedBroker, workload)
+        }
+        try await services.stop()
+        try outcome.get()
+    }
+
+    private func demoSettings() throws -> ConsoleSettings {
+        var settings = try display.settings(label: broker.data == nil ? "demo, ephemeral" : "demo")
+        settings.hasTour = Screen.isAvailable
+        // The shop's consumers take milliseconds, and its problems should show within the first seconds.
+        settings.diagnosis.patience = display.patience ?? 3
+        settings.isEmbedded = true
+        return settings
+    }
+
+    /// The broker's options with the demo's defaults.
+    private var demoBroker: BrokerOptions {
+        var broker = broker
+        broker.nodes = broker.nodes ?? 3
+        broker.holdsFewMessages = true
+        broker.faults = broker.nodeCount > 1
+        return broker
+    }
+
+    /// The broker for the console. It reports purges, conversions and drawn frames to the workload.
+    private func consoleBroker(
+        for services: RunningServices, settings: ConsoleSettings, reportingTo workload: DemoWorkload
+    ) throws -> ConsoleBroker {
+        var endpoint = services.endpoint
+        endpoint.onPurge = { vhost, queue in if vhost == "/" { workload.purged(queue) } }
         var embeddedBroker = ConsoleBroker(
             endpoints: [endpoint], settings: settings, interval: display.interval ?? .seconds(1),
             mover: try services.mover(), drills: try services.drills())
@@ -68,15 +92,15 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
         embeddedBroker.onPurgeWithCopy = endpoint.onPurge
         embeddedBroker.onConversion = workload.converting
         embeddedBroker.onFrame = workload.frameDrawn
-        let outcome = await Result {
-            guard Screen.isAvailable else { return try await tellStory(on: embeddedBroker, workload) }
-            let traffic = Task { await workload.run() }
-            let outcome = await Result(ConsoleSession(broker: embeddedBroker, display: display).run)
-            traffic.cancel()
-            await traffic.value
-            try outcome.get()
-        }
-        try await services.stop()
+        return embeddedBroker
+    }
+
+    /// Runs the console, with the workload's traffic for as long as it is open.
+    private func runConsole(on embeddedBroker: ConsoleBroker, _ workload: DemoWorkload) async throws {
+        let traffic = Task { await workload.run() }
+        let outcome = await Result(ConsoleSession(broker: embeddedBroker, display: display).run)
+        traffic.cancel()
+        await traffic.value
         try outcome.get()
     }
 
@@ -105,6 +129,11 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
             storyContinuation.finish()
             await traffic
         }
+        try reportCounts(of: workload)
+    }
+
+    /// Prints how many messages were confirmed, lost and duplicated, and throws if any were lost.
+    private func reportCounts(of workload: DemoWorkload) throws {
         let counts = workload.counts
         Main.standardOutput(
             "Messages: \(counts.confirmed.grouped) confirmed, \(counts.lost.grouped) lost, \(counts.duplicated.grouped) duplicated"

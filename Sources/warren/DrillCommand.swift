@@ -22,12 +22,15 @@ struct DrillCommand: Subcommand {
         "warren drill run confirms": "cut the power of a throw-away cluster, and count what survives"
     ])
 
+    /// The width of the column with the drills' names.
+    private static let nameWidth = 12
+
     struct List: Subcommand {
         static let configuration = CommandConfiguration(abstract: "List the drills and the claims they test.")
         static let helpPage = HelpPage(examples: ["warren drill list": "the name and the claim of each drill"])
 
         func run() {
-            for drill in Drill.allCases { print("\(TextWidth.padRight(drill.rawValue, 12))  \(drill.claim)") }
+            for drill in Drill.allCases { print("\(TextWidth.padRight(drill.rawValue, nameWidth))  \(drill.claim)") }
         }
     }
 
@@ -119,6 +122,15 @@ struct DrillCommand: Subcommand {
         }
 
         func validate() throws {
+            try validateNodeCommands()
+            try validateBrokerOptions()
+            if !(1...14_400).contains(duration) {
+                throw ValidationError("--duration \(duration): use 1 to 14400 seconds")
+            }
+            if !(0.1...10).contains(measure) { throw ValidationError("--measure \(measure): use 0.1 to 10 seconds") }
+        }
+
+        private func validateNodeCommands() throws {
             if (crashCommand == nil) != (restartCommand == nil) {
                 throw ValidationError("--crash-command and --restart-command must be used together")
             }
@@ -129,6 +141,9 @@ struct DrillCommand: Subcommand {
                 if let lastCharacter, !";&|".contains(lastCharacter) { continue }
                 throw ValidationError("'\(command)' must end with a command, to which the node's name is appended")
             }
+        }
+
+        private func validateBrokerOptions() throws {
             if uris.isEmpty, crashCommand != nil || !management.isEmpty {
                 throw ValidationError("--management and --crash-command require --uri: the AMQP address of each node")
             }
@@ -141,10 +156,6 @@ struct DrillCommand: Subcommand {
             if (remote.cacertfile ?? remote.certfile ?? remote.keyfile) != nil || !remote.metricsAddresses.isEmpty {
                 throw ValidationError("a drill does not read metrics, and takes its TLS files from its --uri")
             }
-            if !(1...14_400).contains(duration) {
-                throw ValidationError("--duration \(duration): use 1 to 14400 seconds")
-            }
-            if !(0.1...10).contains(measure) { throw ValidationError("--measure \(measure): use 0.1 to 10 seconds") }
         }
 
         func run() async throws {
@@ -165,13 +176,13 @@ struct DrillCommand: Subcommand {
                 }
             }
             for endpoint in endpoints { await endpoint.shutdown() }
-            try conclude(outcome.get())
+            try failUnlessAllHold(outcome.get())
         }
 
         /// The broker that the options name; nil for the throw-away cluster.
         private func target() throws -> (DrillTarget?, [RemoteEndpoint]) {
             guard !uris.isEmpty else { return (nil, []) }
-            var environment = ProcessInfo.processInfo.environment
+            let environment = ProcessInfo.processInfo.environment
             let user = environment[Credentials.userVariable]
             let password = environment[Credentials.passwordVariable]
             let nodes = try Failure.reading("--uri") {
@@ -181,24 +192,32 @@ struct DrillCommand: Subcommand {
                     management: management.first.flatMap { try? EndpointURL($0) })
             }
             if Set(nodes.map(\.virtualHost)).count > 1 { throw Failure("every --uri must use the same vhost", .usage) }
-            // Log in to the management API as the AMQP user, because both have the same users.
-            environment[Credentials.userVariable] = nodes[0].user
-            environment[Credentials.passwordVariable] = nodes[0].password
-            var plan = RemoteTarget.Plan(nil, environment: environment)
-            plan.urls = management
-            plan.allowsInsecure = remote.insecure
-            plan.warn = Main.warn
-            plan.tls = ClientTLSFiles(
-                authorities: nodes[0].tls?.authorities, certificate: nodes[0].tls?.certificate, key: nodes[0].tls?.key)
-            let endpoints = try Failure.reading("--management") {
-                management.isEmpty ? [] : try RemoteTarget(plan).endpoints
-            }
+            let endpoints = try managementEndpoints(loggingInLike: nodes[0], environment: environment)
             var target = DrillTarget(nodes: nodes, management: endpoints)
             if let crashCommand, let restartCommand {
                 target.control = NodeCommands(crashing: crashCommand, restarting: restartCommand)
             }
             target.whyNoCrashes = "give --crash-command and --restart-command"
             return (target, endpoints)
+        }
+
+        /// The endpoints that `--management` names, with the login and the TLS files of an AMQP address.
+        private func managementEndpoints(loggingInLike node: AMQPURI, environment: [String: String]) throws
+            -> [RemoteEndpoint]
+        {
+            var environment = environment
+            // Log in to the management API as the AMQP user, because both have the same users.
+            environment[Credentials.userVariable] = node.user
+            environment[Credentials.passwordVariable] = node.password
+            var plan = RemoteTarget.Plan(nil, environment: environment)
+            plan.urls = management
+            plan.allowsInsecure = remote.insecure
+            plan.warn = Main.warn
+            plan.tls = ClientTLSFiles(
+                authorities: node.tls?.authorities, certificate: node.tls?.certificate, key: node.tls?.key)
+            return try Failure.reading("--management") {
+                management.isEmpty ? [] : try RemoteTarget(plan).endpoints
+            }
         }
 
         /// Runs the drills and prints their reports. After one that did not finish, the broker is in an unknown state, so
@@ -220,13 +239,17 @@ struct DrillCommand: Subcommand {
                 if format == .text { Main.standardOutput(Self.text(of: report)) }
                 if !report.problems.isEmpty { break }
             }
+            try printSummary(of: reports)
+            return reports
+        }
+
+        private func printSummary(of reports: [DrillReport]) throws {
             if format == .json {
                 Main.standardOutput(try reports.printableJSON())
             } else if reports.count > 1 {
-                let lines = reports.map { "\(TextWidth.padRight($0.drill.rawValue, 12))  \($0.summary)" }
+                let lines = reports.map { "\(TextWidth.padRight($0.drill.rawValue, nameWidth))  \($0.summary)" }
                 Main.standardOutput(lines.joined(separator: "\n"))
             }
-            return reports
         }
 
         private static func text(of report: DrillReport) -> String {
@@ -239,7 +262,7 @@ struct DrillCommand: Subcommand {
                 separator: "\n")
         }
 
-        private func conclude(_ reports: [DrillReport]) throws {
+        private func failUnlessAllHold(_ reports: [DrillReport]) throws {
             let failedDrills = reports.filter { $0.verdict == .fails }.map(\.drill.rawValue)
             if !failedDrills.isEmpty { throw Failure("a claim fails in: \(failedDrills.joined(separator: ", "))", .no) }
             if let unfinishedReport = reports.first(where: { $0.verdict == .unfinished }) {

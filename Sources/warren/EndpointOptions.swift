@@ -69,7 +69,8 @@ struct EndpointOptions: ParsableArguments {
             ("--insecure", insecure), ("--cacertfile", cacertfile != nil), ("--certfile", certfile != nil),
             ("--amqp", !amqpAddresses.isEmpty), ("--metrics", !metricsAddresses.isEmpty),
         ]
-        return options.first { _, isGiven in isGiven }?.0
+        guard let (name, _) = options.first(where: { _, isGiven in isGiven }) else { return nil }
+        return name
     }
 
     func validate() throws {
@@ -128,6 +129,18 @@ struct EndpointOptions: ParsableArguments {
 
     private func plan() async throws -> RemoteTarget.Plan {
         let environment = ProcessInfo.processInfo.environment
+        let savedContext = try loadContext(environment: environment)
+        var plan = RemoteTarget.Plan(savedContext, environment: environment)
+        applyOptions(to: &plan)
+        if let savedContext { plan.tunnel = try await Tunnel.open(savedContext) }
+        plan.password = try login.password()
+        if plan.password == nil { plan.password = try await savedContext?.password?.read(environment: environment) }
+        plan.firstToken = try await savedContext?.token?.read(.token, environment: environment)
+        return plan
+    }
+
+    /// The context that `--context` names, if any, adjusted to `--user`.
+    private func loadContext(environment: [String: String]) throws -> Context? {
         var savedContext = try Failure.reading("--context") {
             try context.map { try ContextFile.load(path: nil, environment: environment).context(named: $0) }
         }
@@ -139,7 +152,11 @@ struct EndpointOptions: ParsableArguments {
             savedContext?.user = nil
             savedContext?.password = nil
         }
-        var plan = RemoteTarget.Plan(savedContext, environment: environment)
+        return savedContext
+    }
+
+    /// Overrides the context's settings with the options from the command line.
+    private func applyOptions(to plan: inout RemoteTarget.Plan) {
         if let user = login.user { plan.environment[Credentials.userVariable] = user }
         if !amqpAddresses.isEmpty {
             plan.amqpURLs = amqpAddresses
@@ -151,17 +168,12 @@ struct EndpointOptions: ParsableArguments {
         }
         plan.allowsInsecure = plan.allowsInsecure || insecure
         plan.warn = Main.warn
-        plan.vhost = vhost ?? savedContext?.vhost
+        plan.vhost = vhost ?? plan.context?.vhost
         if let cacertfile { plan.tls.authorities = cacertfile }
         if let certfile {
             plan.tls.certificate = certfile
             plan.tls.key = keyfile
         }
-        if let savedContext { plan.tunnel = try await Tunnel.open(savedContext) }
-        plan.password = try login.password()
-        if plan.password == nil { plan.password = try await savedContext?.password?.read(environment: environment) }
-        plan.firstToken = try await savedContext?.token?.read(.token, environment: environment)
-        return plan
     }
 
     /// The user name from the URL, the context, `--user` or the environment; nil if there is none.

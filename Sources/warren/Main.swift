@@ -40,14 +40,7 @@ enum Main {
     private static func refuseForeignOptions(of command: any ParsableCommand.Type) throws {
         guard command != ConsoleCommand.self, let names = names(of: command, below: WarrenCommand.self), !names.isEmpty
         else { return }
-        // Remove the subcommand's names from the arguments. The same word may also be an option's value, so try
-        // removing each occurrence in turn.
-        var candidates = [Array(CommandLine.arguments.dropFirst())]
-        for name in names {
-            candidates = candidates.flatMap { words in
-                words.indices.filter { words[$0] == name }.map { Array(words[..<$0] + words[($0 + 1)...]) }
-            }
-        }
+        let candidates = possibleArguments(without: names)
         var refusal = ""
         for arguments in candidates {
             do {
@@ -58,6 +51,18 @@ enum Main {
             }
         }
         throw Failure("\(refusal)\nSee 'warren \(names.joined(separator: " ")) --help'.", .usage)
+    }
+
+    /// The command line without the subcommand's names. The same word may also be an option's value, so there is
+    /// one result for each occurrence that could be removed.
+    private static func possibleArguments(without names: [String]) -> [[String]] {
+        var candidates = [Array(CommandLine.arguments.dropFirst())]
+        for name in names {
+            candidates = candidates.flatMap { words in
+                words.indices.filter { words[$0] == name }.map { Array(words[..<$0] + words[($0 + 1)...]) }
+            }
+        }
+        return candidates
     }
 
     /// The words that lead to a subcommand; nil for the parser's own commands.
@@ -78,8 +83,9 @@ enum Main {
         warren_limit_arenas(2)
         // Keep and reuse blocks up to this size, which covers screen frames and API replies. Requesting their memory
         // from the system each time took a tenth of the CPU time.
-        warren_trim_above(640 << 10)
-        warren_map_above(640 << 10)
+        let maxReusedBlockBytes: Int32 = 640 << 10
+        warren_trim_above(maxReusedBlockBytes)
+        warren_map_above(maxReusedBlockBytes)
     }
 
     private static func waitInDispatch(_ commandEnded: DispatchSemaphore) {

@@ -81,7 +81,9 @@ struct MessagesCommand: Subcommand {
         @Option(help: ArgumentHelp("Begin at this line of the file.", valueName: "number")) var fromLine: Int?
         @OptionGroup var options: Options
 
-        func validate() throws { if fromLine ?? 1 < 1 { throw ValidationError("--from-line counts from 1") } }
+        func validate() throws {
+            if let fromLine, fromLine < 1 { throw ValidationError("--from-line counts from 1") }
+        }
 
         func run() async throws {
             let (options, names) = try options.reading(words, ["FILE"], more: 1)
@@ -89,15 +91,7 @@ struct MessagesCommand: Subcommand {
             let queue = names.dropFirst().first
             // Standard input has other messages each time, so there is no earlier restore to resume.
             let fromLine = fromLine ?? (names[0] == StandardStream.name ? 1 : nil)
-            let savedFrom: QueueID?
-            do {
-                let reader = try MessageFileReader(path: file)
-                try reader.skip(to: fromLine ?? 1)
-                savedFrom = try reader.next()?.queue
-            } catch {
-                throw Failure(error.description, .usage)
-            }
-            guard let savedFrom else { throw Failure("\(file) has no messages to restore", .no) }
+            let savedFrom = try sourceQueue(ofFile: file, atLine: fromLine ?? 1)
             // Accept messages that were saved from different virtual hosts only if the user names both the queue and
             // its vhost.
             let source = RestoreFile(
@@ -109,6 +103,20 @@ struct MessagesCommand: Subcommand {
                 let name = queue ?? savedFrom.name
                 return MoveOrder(from: QueueID(vhost: vhost, name: name), source: .file(source), to: .queue(name))
             }
+        }
+
+        /// The queue from which the first message to restore was saved.
+        private func sourceQueue(ofFile file: String, atLine line: Int) throws -> QueueID {
+            let savedFrom: QueueID?
+            do {
+                let reader = try MessageFileReader(path: file)
+                try reader.skip(to: line)
+                savedFrom = try reader.next()?.queue
+            } catch {
+                throw Failure(error.description, .usage)
+            }
+            guard let savedFrom else { throw Failure("\(file) has no messages to restore", .no) }
+            return savedFrom
         }
     }
 
@@ -155,17 +163,20 @@ struct MessagesCommand: Subcommand {
             if context == nil, toVhost == nil, name.exact == queue.exact {
                 throw Failure("--to must name another queue", .usage)
             }
-            var other: RemoteTarget?
-            if let context {
-                do {
-                    let contexts = try ContextFile.load(path: nil, environment: ProcessInfo.processInfo.environment)
-                    other = try await RemoteTarget(opening: contexts.context(named: context))
-                } catch {
-                    throw Failure("--to \(context): \(error)", Failure(connecting: error).status)
-                }
-            }
+            let other = try await openTarget(inContext: context)
             try await options.run(to: other, in: toVhost ?? other?.context?.vhost) {
                 MoveOrder(from: QueueID(vhost: $0, name: queue), to: .queue(name))
+            }
+        }
+
+        /// The broker of the context in `--to`; nil if the target queue is on the same broker.
+        private func openTarget(inContext context: String?) async throws -> RemoteTarget? {
+            guard let context else { return nil }
+            do {
+                let contexts = try ContextFile.load(path: nil, environment: ProcessInfo.processInfo.environment)
+                return try await RemoteTarget(opening: contexts.context(named: context))
+            } catch {
+                throw Failure("--to \(context): \(error)", Failure(connecting: error).status)
             }
         }
     }
@@ -247,8 +258,7 @@ struct MessagesCommand: Subcommand {
                 if other != nil || otherVhost != nil {
                     let targetBroker = other ?? target
                     let targetVhost = otherVhost ?? order.from.vhost
-                    let index = try await RemoteEndpoint.firstOverview(of: targetBroker.endpoints).place
-                    let targetEndpoint = targetBroker.endpoints[index]
+                    let targetEndpoint = try await firstAnsweringEndpoint(of: targetBroker)
                     destination = MessageMover.Destination(targetBroker.mover, at: targetEndpoint, vhost: targetVhost)
                     place += "; the target is in vhost \(targetVhost) on \(targetEndpoint.address)"
                 }
@@ -259,26 +269,43 @@ struct MessagesCommand: Subcommand {
                 if order.target == .origin, yes || LoginPrompt.isAvailable {
                     tally = try await sendBack(order, by: target.mover, at: endpoint, place: place)
                 } else {
-                    let plan = try await target.mover.plan(order, at: endpoint, to: destination)
-                    try await ask(plan, place: place)
-                    tally = try await stoppable { [order, destination] in
-                        try await carryOut(order, at: endpoint) { report in
-                            // The broker may have changed while the user was asked, so plan again.
-                            let plan = yes ? plan : try await target.mover.plan(order, at: endpoint, to: destination)
-                            return try await target.mover.move(plan, at: endpoint, to: destination, report: report)
-                        }
-                    }
+                    tally = try await confirmAndMove(
+                        order, by: target.mover, at: endpoint, to: destination, place: place)
                 }
                 printResult(tally, of: order)
-                if tally.atRisk.contains(where: \.wereReturned) { throw Failure("messages may have been dropped", .no) }
-                if !tally.isComplete, tally.moved < order.count || tally.unsure > 0 {
-                    throw Failure("not all messages were moved", .no)
+                try failIfIncomplete(tally, of: order)
+            }
+        }
+
+        private func firstAnsweringEndpoint(of broker: RemoteTarget) async throws -> RemoteEndpoint {
+            let index = try await RemoteEndpoint.firstOverview(of: broker.endpoints).place
+            return broker.endpoints[index]
+        }
+
+        private func confirmAndMove(
+            _ order: MoveOrder, by mover: MessageMover, at endpoint: RemoteEndpoint,
+            to destination: MessageMover.Destination?, place: String
+        ) async throws -> MoveTally {
+            let plan = try await mover.plan(order, at: endpoint, to: destination)
+            try await confirm(plan, place: place)
+            return try await runUntilSignal {
+                try await carryOut(order, at: endpoint) { report in
+                    // The broker may have changed while the user was asked, so plan again.
+                    let plan = yes ? plan : try await mover.plan(order, at: endpoint, to: destination)
+                    return try await mover.move(plan, at: endpoint, to: destination, report: report)
                 }
             }
         }
 
+        private func failIfIncomplete(_ tally: MoveTally, of order: MoveOrder) throws {
+            if tally.atRisk.contains(where: \.wereReturned) { throw Failure("messages may have been dropped", .no) }
+            if !tally.isComplete, tally.moved < order.count || tally.unsure > 0 {
+                throw Failure("not all messages were moved", .no)
+            }
+        }
+
         /// Says what will happen, and asks unless `--yes` was given. With `--yes`, only an order with warnings is described.
-        private func ask(_ plan: MovePlan, place: String, adding extraLines: [String] = []) async throws {
+        private func confirm(_ plan: MovePlan, place: String, adding extraLines: [String] = []) async throws {
             let notice = MoveNotice(plan)
             let order = plan.order
             if yes, notice.warnings.isEmpty { return }
@@ -310,18 +337,23 @@ struct MessagesCommand: Subcommand {
                 var refusal = MoveTally()
                 refusal.problem = try await mover.obstacle(to: plan, at: endpoint)
                 guard refusal.problem == nil else { return refusal }
-                let holdWarnings = MoveNotice(readingPlan).warnings.filter { warning in
-                    !MoveNotice(plan).warnings.contains { $0.hasSuffix(warning) }
-                }
-                try await ask(plan, place: place, adding: holdWarnings + (yes ? [] : [MoveNotice.onlyQuestion]))
+                try await confirm(plan, withWarningsOf: readingPlan, place: place)
                 order.isReviewed = false
                 printedWarnings = MoveNotice(plan).warnings
             } else if !MoveNotice(readingPlan).warnings.isEmpty {
-                try await ask(readingPlan, place: place)
+                try await confirm(readingPlan, place: place)
             }
-            return try await stoppable { [order, printedWarnings] in
+            return try await runUntilSignal { [order, printedWarnings] in
                 try await readAndSendBack(order, after: printedWarnings, by: mover, at: endpoint, place: place)
             }
+        }
+
+        /// Asks once for both the move and the reading before it, without repeating the warnings that they share.
+        private func confirm(_ plan: MovePlan, withWarningsOf readingPlan: MovePlan, place: String) async throws {
+            let holdWarnings = MoveNotice(readingPlan).warnings.filter { warning in
+                !MoveNotice(plan).warnings.contains { $0.hasSuffix(warning) }
+            }
+            try await confirm(plan, place: place, adding: holdWarnings + (yes ? [] : [MoveNotice.onlyQuestion]))
         }
 
         /// Reads and holds the messages, and then sends them back. The `printedWarnings` are not printed again.
@@ -332,17 +364,12 @@ struct MessagesCommand: Subcommand {
             let reading = ReadOrder.queue(order.from, count: order.look.count, safetyCopies: order.safetyCopies)
             let source = try await mover.begin(reading, at: endpoint)
             let result = await Result {
-                var heldMessages: [ReadMessage] = []
-                while source.hold?.isReading == true {
-                    heldMessages += try source.dequeue(atMost: .max)
-                    try await Task.sleep(for: .milliseconds(20))
-                }
-                heldMessages += try source.dequeue(atMost: .max)
+                let heldMessages = try await readAllMessages(from: source)
                 let listedOrder = order.listing(heldMessages, waiting: source.hold?.waiting ?? 0)
                 guard listedOrder.count > 0, let holder = source as? any MessageMoving else { return MoveTally() }
                 let plan = try await MovePlan.read(listedOrder, at: endpoint)
                 if listedOrder.isReviewed {
-                    try await ask(plan, place: place)
+                    try await confirm(plan, place: place)
                 } else {
                     for warning in MoveNotice(plan).warnings where !printedWarnings.contains(warning) {
                         Main.standardError(warning.visible)
@@ -362,8 +389,20 @@ struct MessagesCommand: Subcommand {
             return tally
         }
 
+        /// Collects the messages of a source until it has finished reading.
+        private func readAllMessages(from source: any MessageSource) async throws -> [ReadMessage] {
+            var heldMessages: [ReadMessage] = []
+            while source.hold?.isReading == true {
+                heldMessages += try source.dequeue(atMost: .max)
+                try await Task.sleep(for: .milliseconds(20))
+            }
+            heldMessages += try source.dequeue(atMost: .max)
+            return heldMessages
+        }
+
         /// Runs work that holds messages. A signal cancels it, so that they are requeued cleanly.
-        private func stoppable(_ work: @escaping @Sendable () async throws -> MoveTally) async throws -> MoveTally {
+        private func runUntilSignal(_ work: @escaping @Sendable () async throws -> MoveTally) async throws -> MoveTally
+        {
             // With this signal ignored, exceeding a file size limit fails the write, as a full disk does.
             signal(SIGXFSZ, SIG_IGN)
             let risk = "up to \(MoveOrder.window.grouped) messages may be duplicated"

@@ -14,7 +14,8 @@ struct Operands {
     ) throws {
         // A command that changes a broker has no default address, so a surplus first word must be the address.
         let hasSpareWord = use == .changing && words.count > names.count
-        let mayBeginWithAddress = hasSpareWord || words.first.map(Self.isAddress) == true
+        let hasClearAddress = words.prefix(1).contains(where: Self.isAddress)
+        let mayBeginWithAddress = hasSpareWord || hasClearAddress
         let beginsWithAddress = !remote.namesBroker && mayBeginWithAddress
         // Words that the command cannot take as its own arguments are addresses.
         let addressCount = max(words.count - names.count - more, beginsWithAddress ? 1 : 0)

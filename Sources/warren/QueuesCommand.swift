@@ -148,20 +148,26 @@ struct QueuesCommand: Subcommand {
                 let queues = operands.values.map { QueueID(vhost: target.vhost ?? "/", name: $0) }.uniqued()
                 let risk = "a copy may have messages that are still in their queue"
                 try await StopSignals.run(cleaningUpWithin: StopSignals.cleanupTime, else: risk) { [broker] in
-                    let console = UnattendedConsole(
-                        broker, actionLog: .standard(environment: ProcessInfo.processInfo.environment))
-                    defer { console.close() }
-                    do {
-                        var plans: [UnattendedConsole.Plan] = []
-                        for queue in queues { plans.append(try await plan(console, queue)) }
-                        try await confirm(plans, of: queues, on: broker.endpoints[0].address, asksAlways: asksAlways)
-                        for plan in plans where !dryRun {
-                            Main.standardOutput(try await console.carryOut(plan).visible)
-                        }
-                    } catch let refusal as UnattendedConsole.Refusal {
-                        throw Failure(refusal.description, .no)
-                    }
+                    try await planAndCarryOut(for: queues, on: broker, asksAlways: asksAlways, plan)
                 }
+            }
+        }
+
+        private func planAndCarryOut(
+            for queues: [QueueID], on broker: ConsoleBroker, asksAlways: Bool, _ plan: Planning
+        ) async throws {
+            let console = UnattendedConsole(
+                broker, actionLog: .standard(environment: ProcessInfo.processInfo.environment))
+            defer { console.close() }
+            do {
+                var plans: [UnattendedConsole.Plan] = []
+                for queue in queues { plans.append(try await plan(console, queue)) }
+                try await confirm(plans, of: queues, on: broker.endpoints[0].address, asksAlways: asksAlways)
+                for plan in plans where !dryRun {
+                    Main.standardOutput(try await console.carryOut(plan).visible)
+                }
+            } catch let refusal as UnattendedConsole.Refusal {
+                throw Failure(refusal.description, .no)
             }
         }
 

@@ -70,10 +70,7 @@ struct RecordCommand: AsyncParsableCommand, Subcommand {
     private func record(_ target: RemoteTarget, with writer: RecordingWriter) async throws {
         let queue = QueueID(vhost: target.vhost ?? "/", name: ConfirmProbe.name())
         if probe {
-            try ActionLog.standard(environment: ProcessInfo.processInfo.environment).append(
-                ActionRecord(
-                    action: "start", kind: "probe", target: queue, settings: [:], endpoint: target.endpoints[0].address,
-                    time: Date()))
+            try logStart(ofProbe: queue, at: target)
         }
         var diagnosis = DiagnosisOptions()
         diagnosis.patience = target.context?.patience ?? diagnosis.patience
@@ -85,6 +82,13 @@ struct RecordCommand: AsyncParsableCommand, Subcommand {
             let line = "\(clock.time(event.time, decimals: 1))  \(event.subject): \(event.text)".visible
             if file == StandardStream.name { Main.standardError(line) } else { Main.standardOutput(line) }
         }
+    }
+
+    private func logStart(ofProbe queue: QueueID, at target: RemoteTarget) throws {
+        try ActionLog.standard(environment: ProcessInfo.processInfo.environment).append(
+            ActionRecord(
+                action: "start", kind: "probe", target: queue, settings: [:], endpoint: target.endpoints[0].address,
+                time: Date()))
     }
 }
 

@@ -61,6 +61,11 @@ struct ServeCommand: AsyncParsableCommand, Subcommand {
         }
         if let report = services.recoveryReport { Main.standardError("warren: " + report) }
         Main.standardOutput(services.readyLine)
+        try await serve(services, until: signals)
+    }
+
+    /// Waits for a signal, and then stops the broker.
+    private func serve(_ services: RunningServices, until signals: StopSignals) async throws {
         // If the disk of a single node fails, the program ends as after a signal. In a cluster only that node ends.
         let storageWatcher = Task {
             let failure = await services.storageFailure()

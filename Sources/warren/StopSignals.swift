@@ -51,27 +51,32 @@ final class StopSignals: @unchecked Sendable {
         let signalWatcher = Task {
             guard let number = await signals.wait() else { return nil as Int32? }
             work.cancel()
-            @Sendable func giveUp() {
-                Main.standardError("warren: the cleanup was cut short: \(risk)")
-                exit(128 + number)
-            }
-            Task {
-                // Only a further ctrl-c cuts the cleanup short, because programs such as timeout(1) send their signal
-                // twice.
-                while let nextSignal = await signals.wait() { if nextSignal == SIGINT { giveUp() } }
-            }
-            Task {
-                try await Task.sleep(for: .seconds(1))
-                Main.standardError("warren: cleaning up; if you press ctrl-c again, \(risk)")
-                try await Task.sleep(for: patience)
-                giveUp()
-            }
+            signals.limitCleanup(to: patience, afterSignal: number, risk: risk)
             return number
         }
         let result = await work.result
         signals.cancel()
         if let number = await signalWatcher.value { throw Interrupted(signal: number) }
         return try result.get()
+    }
+
+    /// Ends the program, and prints `risk`, after a further ctrl-c or once the cleanup has taken too long.
+    private func limitCleanup(to patience: Duration, afterSignal number: Int32, risk: String) {
+        @Sendable func giveUp() {
+            Main.standardError("warren: the cleanup was cut short: \(risk)")
+            exit(128 + number)
+        }
+        Task {
+            // Only a further ctrl-c cuts the cleanup short, because programs such as timeout(1) send their signal
+            // twice.
+            while let nextSignal = await wait() { if nextSignal == SIGINT { giveUp() } }
+        }
+        Task {
+            try await Task.sleep(for: .seconds(1))
+            Main.standardError("warren: cleaning up; if you press ctrl-c again, \(risk)")
+            try await Task.sleep(for: patience)
+            giveUp()
+        }
     }
 
     /// Waits for a signal and returns its number, or nil after ``cancel()``.

@@ -74,10 +74,10 @@ package struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
             host: host, port: port, user: url.user ?? user, password: url.password ?? password,
             // No path means the virtual host "/"; the path "/" means the virtual host with an empty name.
             virtualHost: url.path.isEmpty ? "/" : String(url.path.dropFirst()), tls: scheme == "amqps" ? TLS() : nil)
-        for item in url.queryItems ?? [] { try apply(item.name, item.value ?? "") }
+        for item in url.queryItems ?? [] { try applyQueryParameter(item.name, item.value ?? "") }
     }
 
-    private mutating func apply(_ name: String, _ value: String) throws(ClientError) {
+    private mutating func applyQueryParameter(_ name: String, _ value: String) throws(ClientError) {
         switch name {
         case "auth_mechanism":
             guard ["plain", "external"].contains(value) else { throw .badURI("auth_mechanism: use plain or external") }
@@ -85,22 +85,26 @@ package struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
         // Accepted but ignored: the code that opens the connection sets these.
         case "heartbeat", "connection_timeout", "channel_max": break
         case "cacertfile", "certfile", "keyfile", "verify", "server_name_indication":
-            guard var tls else { throw .badURI("\(name) requires amqps://") }
-            switch name {
-            case "cacertfile": tls.authorities = value
-            case "certfile": tls.certificate = value
-            case "keyfile": tls.key = value
-            case "server_name_indication": tls.serverName = value
-            default:
-                guard ["verify_peer", "verify_none"].contains(value) else {
-                    throw .badURI("verify must be verify_peer or verify_none")
-                }
-                tls.verifies = value == "verify_peer"
-            }
-            self.tls = tls
+            try applyTLSParameter(name, value)
         default:
             throw .badURI("'\(name)' is not one of RabbitMQ's URI query parameters")
         }
+    }
+
+    private mutating func applyTLSParameter(_ name: String, _ value: String) throws(ClientError) {
+        guard var tls else { throw .badURI("\(name) requires amqps://") }
+        switch name {
+        case "cacertfile": tls.authorities = value
+        case "certfile": tls.certificate = value
+        case "keyfile": tls.key = value
+        case "server_name_indication": tls.serverName = value
+        default:
+            guard ["verify_peer", "verify_none"].contains(value) else {
+                throw .badURI("verify must be verify_peer or verify_none")
+            }
+            tls.verifies = value == "verify_peer"
+        }
+        self.tls = tls
     }
 
     /// Host and port, without credentials.

@@ -196,31 +196,41 @@ package final class ClientChannel: @unchecked Sendable {
         eventLoop.assertInEventLoop()
         switch frame.type {
         case .method:
-            // A method frame starts with the IDs of the class and the method (2 bytes each).
-            let id = frame.payload.count >= 4 ? UInt32(bigEndian: frame.payload.loadUnaligned(as: UInt32.self)) : 0
-            // `basic.deliver`, `basic.return` and `basic.get-ok` are read by hand: their routing key need not be UTF-8.
-            if id == BasicDeliver.id.rawValue {
-                receiveDeliver(frame.payload)
-            } else if id == BasicReturn.id.rawValue {
-                receiveReturn(frame.payload)
-            } else if let method = try? decodeMethod(frame.payload, id: id) {
-                receive(method)
-            } else {
-                wire.end(.protocolViolation("a method that cannot be read"))
-            }
+            receiveMethod(frame.payload)
         case .header:
-            // A content header starts with the class and the weight (2 bytes each), and the body size (8 bytes).
-            guard frame.payload.count >= 12, content != nil else { return }
-            header.removeAll(keepingCapacity: true)
-            header.append(contentsOf: frame.payload)
-            let size = UInt64(bigEndian: frame.payload.loadUnaligned(fromByteOffset: 4, as: UInt64.self))
-            content?.expected = size
-            if size == 0 { deliver(UnsafeRawBufferPointer(start: nil, count: 0)) }
+            receiveHeader(frame.payload)
         case .body:
             receiveBody(frame.payload)
         case .heartbeat:
             break
         }
+    }
+
+    @inline(__always)
+    private func receiveMethod(_ payload: UnsafeRawBufferPointer) {
+        // A method frame starts with the IDs of the class and the method (2 bytes each).
+        let id = payload.count >= 4 ? UInt32(bigEndian: payload.loadUnaligned(as: UInt32.self)) : 0
+        // `basic.deliver`, `basic.return` and `basic.get-ok` are read by hand: their routing key need not be UTF-8.
+        if id == BasicDeliver.id.rawValue {
+            receiveDeliver(payload)
+        } else if id == BasicReturn.id.rawValue {
+            receiveReturn(payload)
+        } else if let method = try? decodeMethod(payload, id: id) {
+            receive(method)
+        } else {
+            wire.end(.protocolViolation("a method that cannot be read"))
+        }
+    }
+
+    @inline(__always)
+    private func receiveHeader(_ payload: UnsafeRawBufferPointer) {
+        // A content header starts with the class and the weight (2 bytes each), and the body size (8 bytes).
+        guard payload.count >= 12, content != nil else { return }
+        header.removeAll(keepingCapacity: true)
+        header.append(contentsOf: payload)
+        let size = UInt64(bigEndian: payload.loadUnaligned(fromByteOffset: 4, as: UInt64.self))
+        content?.expected = size
+        if size == 0 { deliver(UnsafeRawBufferPointer(start: nil, count: 0)) }
     }
 
     private func decodeMethod(_ payload: UnsafeRawBufferPointer, id: UInt32) throws -> Method {

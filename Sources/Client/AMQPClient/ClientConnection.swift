@@ -42,45 +42,55 @@ package final class ClientConnection: Sendable {
         if let tls = uri.tls { _ = try tls.handler(host: uri.host, isProxied: uri.proxy != nil) }
         let wire = ClientWire(eventLoop: loop, uri: uri, heartbeatSeconds: heartbeatSeconds, greeting: greeting)
         do {
-            let channel = try await ClientBootstrap(group: loop)
-                .connectTimeout(connectTimeout)
-                .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-                .channelOption(.maxMessagesPerRead, value: 4)
-                .channelOption(
-                    .recvAllocator,
-                    value: AdaptiveRecvByteBufferAllocator(minimum: 1024, initial: 16_384, maximum: 131_072)
-                )
-                .channelOption(.writeBufferWaterMark, value: .init(low: 262_144, high: 1_048_576))
+            let channel = try await bootstrap(on: loop)
                 .channelInitializer { channel in
-                    channel.eventLoop.makeCompletedFuture {
-                        if let proxy = uri.proxy {
-                            try ProxyTunnel(through: proxy, to: uri) {
-                                wire.end(.proxyFailed("\(uri): \(proxy.explain($0, port: uri.port))"))
-                            }.install(in: channel.pipeline.syncOperations)
-                        }
-                        if let tls = uri.tls {
-                            try channel.pipeline.syncOperations.addHandler(
-                                tls.handler(host: uri.host, isProxied: uri.proxy != nil))
-                        }
-                        try channel.pipeline.syncOperations.addHandler(wire)
-                    }
+                    channel.eventLoop.makeCompletedFuture { try addHandlers(to: channel, for: uri, wire: wire) }
                 }
                 .connect(host: uri.proxy?.host.text ?? uri.host, port: uri.proxy?.port ?? uri.port).get()
             let properties = try await wire.opened.get()
             let connection = ClientConnection(channel: channel, wire: wire, serverProperties: properties)
-            if let token = uri.hooks?.token { connection.renew(uri.password, with: token) }
+            if let token = uri.hooks?.token { connection.keepRenewingToken(uri.password, with: token) }
             return connection
         } catch let error as ClientError {
             throw error
         } catch {
-            let reason = ClientError.reason(of: error)
-            let proxyExplanation = uri.proxy?.explain(.unreachable(reason), port: uri.port)
-            let failure: ClientError =
-                proxyExplanation.map { .proxyFailed("\(uri): \($0)") } ?? .unreachable("\(uri): \(reason)")
+            let failure = connectFailure(error, to: uri)
             // The channel never became active, so `channelInactive` does not end the wire.
             loop.execute { wire.end(failure) }
             throw failure
         }
+    }
+
+    /// A bootstrap with the socket options of a client connection.
+    private static func bootstrap(on loop: any EventLoop) -> ClientBootstrap {
+        ClientBootstrap(group: loop)
+            .connectTimeout(connectTimeout)
+            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
+            .channelOption(.maxMessagesPerRead, value: 4)
+            .channelOption(
+                .recvAllocator, value: AdaptiveRecvByteBufferAllocator(minimum: 1024, initial: 16_384, maximum: 131_072)
+            )
+            .channelOption(.writeBufferWaterMark, value: .init(low: 262_144, high: 1_048_576))
+    }
+
+    /// Builds the pipeline: the proxy's tunnel and TLS if they are used, and then AMQP.
+    private static func addHandlers(to channel: any NIOCore.Channel, for uri: AMQPURI, wire: ClientWire) throws {
+        if let proxy = uri.proxy {
+            try ProxyTunnel(through: proxy, to: uri) {
+                wire.end(.proxyFailed("\(uri): \(proxy.explain($0, port: uri.port))"))
+            }.install(in: channel.pipeline.syncOperations)
+        }
+        if let tls = uri.tls {
+            try channel.pipeline.syncOperations.addHandler(tls.handler(host: uri.host, isProxied: uri.proxy != nil))
+        }
+        try channel.pipeline.syncOperations.addHandler(wire)
+    }
+
+    /// The error for a socket that could not be connected, either to the broker or to its proxy.
+    private static func connectFailure(_ error: any Error, to uri: AMQPURI) -> ClientError {
+        let reason = ClientError.reason(of: error)
+        guard let proxy = uri.proxy else { return .unreachable("\(uri): \(reason)") }
+        return .proxyFailed("\(uri): \(proxy.explain(.unreachable(reason), port: uri.port))")
     }
 
     /// The time between two checks for a new token.
@@ -89,7 +99,7 @@ package final class ClientConnection: Sendable {
     /// Sends each new token to the broker until the connection ends. RabbitMQ closes a connection whose token has
     /// expired, and counts that as a failed delivery of every message that the connection holds (RabbitMQ, "OAuth 2.0":
     /// token expiration).
-    private func renew(_ initialToken: String, with token: @escaping @Sendable () async -> String?) {
+    private func keepRenewingToken(_ initialToken: String, with token: @escaping @Sendable () async -> String?) {
         let renewal = Task { [wire] in
             var lastSentToken = initialToken
             while true {

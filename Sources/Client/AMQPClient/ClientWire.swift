@@ -125,19 +125,23 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
         checkedAt = heardAt
         let halfInterval = TimeAmount.milliseconds(Int64(heartbeatSeconds) * 500)
         heartbeatTimer = eventLoop.scheduleRepeatedTask(initialDelay: halfInterval, delay: halfInterval) { [self] _ in
-            let now = NIODeadline.now()
-            // If this event loop itself was stalled, received bytes may still be unread.
-            let wasStalled = now - checkedAt > halfInterval * 2
-            if wasStalled || !isReading { heardAt = now }
-            checkedAt = now
-            // Four half intervals are the two heartbeat intervals that the broker may be silent.
-            if now - heardAt > halfInterval * 4 { return end(.unreachable("\(uri): missed heartbeats")) }
-            if !hasSent {
-                outbound.writeHeartbeat()
-                flush()
-            }
-            hasSent = false
+            checkHeartbeats(halfInterval: halfInterval)
         }
+    }
+
+    private func checkHeartbeats(halfInterval: TimeAmount) {
+        let now = NIODeadline.now()
+        // If this event loop itself was stalled, received bytes may still be unread.
+        let wasStalled = now - checkedAt > halfInterval * 2
+        if wasStalled || !isReading { heardAt = now }
+        checkedAt = now
+        // Four half intervals are the two heartbeat intervals that the broker may be silent.
+        if now - heardAt > halfInterval * 4 { return end(.unreachable("\(uri): missed heartbeats")) }
+        if !hasSent {
+            outbound.writeHeartbeat()
+            flush()
+        }
+        hasSent = false
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -151,25 +155,27 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
             buffered.writeBuffer(&bytes)
             bytes = buffered
         }
-        var failure: ClientError?
-        let parsedByteCount = bytes.withUnsafeReadableBytes { received -> Int in
-            var parsedByteCount = 0
-            while parsedByteCount < received.count {
-                do throws(FrameError) {
-                    let unparsed = UnsafeRawBufferPointer(rebasing: received[parsedByteCount...])
-                    guard let frame = try FrameParser.next(unparsed, maxFrameSize: Self.maxFrameSize) else { break }
-                    receive(frame)
-                    parsedByteCount += frame.byteCount
-                } catch {
-                    failure = .protocolViolation("something that is not a frame")
-                    return received.count
-                }
-            }
-            return parsedByteCount
+        guard let parsedByteCount = bytes.withUnsafeReadableBytes({ receiveFrames(in: $0) }) else {
+            return end(.protocolViolation("something that is not a frame"))
         }
-        if let failure { return end(failure) }
         bytes.moveReaderIndex(forwardBy: parsedByteCount)
         if bytes.readableBytes > 0 { rest = bytes }
+    }
+
+    /// Handles the complete frames in `received`. Returns how many bytes they take; nil if a frame is malformed.
+    private func receiveFrames(in received: UnsafeRawBufferPointer) -> Int? {
+        var parsedByteCount = 0
+        while parsedByteCount < received.count {
+            do throws(FrameError) {
+                let unparsed = UnsafeRawBufferPointer(rebasing: received[parsedByteCount...])
+                guard let frame = try FrameParser.next(unparsed, maxFrameSize: Self.maxFrameSize) else { break }
+                receive(frame)
+                parsedByteCount += frame.byteCount
+            } catch {
+                return nil
+            }
+        }
+        return parsedByteCount
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
@@ -202,31 +208,9 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
         }
         switch method {
         case .connectionStart(let start):
-            serverProperties = start.serverProperties
-            if let cluster = serverProperties["cluster_name"]?.text, !greeting.acceptsCluster(cluster) {
-                return end(.otherCluster(cluster))
-            }
-            let capabilities: FieldTable = [
-                "authentication_failure_close": .boolean(true), "consumer_cancel_notify": .boolean(true),
-                "publisher_confirms": .boolean(true), "basic.nack": .boolean(true),
-                "connection.blocked": .boolean(true),
-            ]
-            var properties: FieldTable = ["product": .string("Warren"), "capabilities": .table(capabilities)]
-            if let name = greeting.connectionName { properties["connection_name"] = .string(name) }
-            // SASL PLAIN puts a zero byte before the user and before the password (RFC 4616 §2).
-            let plainResponse: [UInt8] = [0] + Array(uri.user.utf8) + [0] + Array(uri.password.utf8)
-            send(
-                ConnectionStartOK(
-                    clientProperties: properties, mechanism: uri.hasExternalLogin ? "EXTERNAL" : "PLAIN",
-                    response: uri.hasExternalLogin ? [] : plainResponse, locale: "en_US"),
-                on: 0)
+            logIn(after: start)
         case .connectionTune(let tune):
-            if tune.frameMax != 0 { frameMax = min(frameMax, tune.frameMax) }
-            guard frameMax >= Self.minFrameSize else {
-                return end(.unreachable("\(uri): it asks for frames of \(frameMax) bytes"))
-            }
-            send(ConnectionTuneOK(channelMax: tune.channelMax, frameMax: frameMax, heartbeat: heartbeatSeconds), on: 0)
-            send(ConnectionOpen(virtualHost: uri.virtualHost), on: 0)
+            openVirtualHost(after: tune)
         case .connectionOpenOK:
             openPromise.succeed(serverProperties)
         case .connectionBlocked(let blocked): blockedReason = blocked.reason
@@ -240,6 +224,38 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
         default:
             break
         }
+    }
+
+    /// Answers `connection.start` with the login, unless the broker belongs to the wrong cluster.
+    private func logIn(after start: ConnectionStart) {
+        serverProperties = start.serverProperties
+        if let cluster = serverProperties["cluster_name"]?.text, !greeting.acceptsCluster(cluster) {
+            return end(.otherCluster(cluster))
+        }
+        let capabilities: FieldTable = [
+            "authentication_failure_close": .boolean(true), "consumer_cancel_notify": .boolean(true),
+            "publisher_confirms": .boolean(true), "basic.nack": .boolean(true),
+            "connection.blocked": .boolean(true),
+        ]
+        var properties: FieldTable = ["product": .string("Warren"), "capabilities": .table(capabilities)]
+        if let name = greeting.connectionName { properties["connection_name"] = .string(name) }
+        // SASL PLAIN puts a zero byte before the user and before the password (RFC 4616 §2).
+        let plainResponse: [UInt8] = [0] + Array(uri.user.utf8) + [0] + Array(uri.password.utf8)
+        send(
+            ConnectionStartOK(
+                clientProperties: properties, mechanism: uri.hasExternalLogin ? "EXTERNAL" : "PLAIN",
+                response: uri.hasExternalLogin ? [] : plainResponse, locale: "en_US"),
+            on: 0)
+    }
+
+    /// Agrees on the connection's limits, and opens the virtual host.
+    private func openVirtualHost(after tune: ConnectionTune) {
+        if tune.frameMax != 0 { frameMax = min(frameMax, tune.frameMax) }
+        guard frameMax >= Self.minFrameSize else {
+            return end(.unreachable("\(uri): it asks for frames of \(frameMax) bytes"))
+        }
+        send(ConnectionTuneOK(channelMax: tune.channelMax, frameMax: frameMax, heartbeat: heartbeatSeconds), on: 0)
+        send(ConnectionOpen(virtualHost: uri.virtualHost), on: 0)
     }
 
     /// Fails every pending call and closes the socket.

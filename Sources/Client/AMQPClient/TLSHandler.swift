@@ -6,20 +6,7 @@ extension AMQPURI.TLS {
     /// The handler that encrypts a connection to this host. Throws `ClientError.badTLS` with the file that cannot be
     /// used.
     func handler(host: String, isProxied: Bool) throws(ClientError) -> NIOSSLClientHandler {
-        var configuration = TLSConfiguration.makeClientConfiguration()
-        // The socket's peer is the proxy, so the broker's host name is verified by the callback below instead.
-        if isProxied { configuration.certificateVerification = .noHostnameVerification }
-        if !verifies { configuration.certificateVerification = .none }
-        if let authorities {
-            configuration.trustRoots = .certificates(try certificates(in: authorities, "cacertfile"))
-        }
-        if let certificate {
-            configuration.certificateChain = try certificates(in: certificate, "certfile").map { .certificate($0) }
-        }
-        if let key {
-            configuration.privateKey = .privateKey(
-                try read(key, "keyfile") { try NIOSSLPrivateKey(file: key, format: .pem) })
-        }
+        let configuration = try makeConfiguration(isProxied: isProxied)
         let name = serverName ?? host
         do {
             let context = try NIOSSLContext(configuration: configuration)
@@ -41,6 +28,25 @@ extension AMQPURI.TLS {
         } catch {
             throw .badTLS("certfile and keyfile do not match, or '\(name)' is not a host name: \(error)")
         }
+    }
+
+    /// Reads the certificates and the key.
+    private func makeConfiguration(isProxied: Bool) throws(ClientError) -> TLSConfiguration {
+        var configuration = TLSConfiguration.makeClientConfiguration()
+        // The socket's peer is the proxy, so the broker's host name is verified by the handler's callback instead.
+        if isProxied { configuration.certificateVerification = .noHostnameVerification }
+        if !verifies { configuration.certificateVerification = .none }
+        if let authorities {
+            configuration.trustRoots = .certificates(try certificates(in: authorities, "cacertfile"))
+        }
+        if let certificate {
+            configuration.certificateChain = try certificates(in: certificate, "certfile").map { .certificate($0) }
+        }
+        if let key {
+            configuration.privateKey = .privateKey(
+                try read(key, "keyfile") { try NIOSSLPrivateKey(file: key, format: .pem) })
+        }
+        return configuration
     }
 
     private func certificates(in file: String, _ parameter: String) throws(ClientError) -> [NIOSSLCertificate] {

@@ -50,15 +50,7 @@ extension BrokerAddress {
         let pieces = text.split(separator: "://", maxSplits: 1, omittingEmptySubsequences: false)
         let scheme = pieces.count == 2 ? pieces[0].lowercased() : nil
         let afterScheme = pieces.last ?? ""
-        if scheme == "amqp" || scheme == "amqps" {
-            let host = Self.withoutLogin(afterScheme).prefix { !"/?#".contains($0) }.replacing(/:[0-9]*$/, with: "")
-            throw Invalid(
-                description: "this is an AMQP address, and Warren needs the management API; "
-                    + "try \(host):\(scheme == "amqp" ? Self.httpPort : Self.httpsPort)")
-        }
-        guard scheme == nil || scheme == "http" || scheme == "https" else {
-            throw Invalid(description: "a management address starts with https://, http:// or a host name")
-        }
+        try Self.checkScheme(scheme, followedBy: afterScheme)
         let authority = afterScheme.prefix { !"/?#".contains($0) }
         guard scheme == nil else {
             guard !afterScheme.dropFirst(authority.count).contains("@") else {
@@ -69,6 +61,34 @@ extension BrokerAddress {
             self.init(url: text)
             return
         }
+        let (host, port) = try Self.hostAndPort(inSchemeless: text, authority: authority)
+        let httpURLs = ["http://\(host):\(port ?? Self.httpPort)"]
+        let httpsPorts = port.map { [$0] } ?? [Self.httpsPort, 443]
+        let httpsURLs = httpsPorts.map { "https://\(host):\($0)" }
+        let isLoopback = HostName(host).isLoopback
+        let remoteURLs = allowsInsecure ? httpsURLs + httpURLs : httpsURLs
+        self.init(
+            urls: isLoopback ? httpURLs + httpsURLs.prefix(1) : remoteURLs,
+            name: String(authority), isWhole: false, lacksPlainHTTP: !isLoopback && !allowsInsecure)
+    }
+
+    /// Throws unless the scheme is missing or is one of HTTP's. For AMQP, the error suggests the management address.
+    private static func checkScheme(_ scheme: String?, followedBy afterScheme: Substring) throws(Invalid) {
+        if scheme == "amqp" || scheme == "amqps" {
+            let host = Self.withoutLogin(afterScheme).prefix { !"/?#".contains($0) }.replacing(/:[0-9]*$/, with: "")
+            throw Invalid(
+                description: "this is an AMQP address, and Warren needs the management API; "
+                    + "try \(host):\(scheme == "amqp" ? Self.httpPort : Self.httpsPort)")
+        }
+        guard scheme == nil || scheme == "http" || scheme == "https" else {
+            throw Invalid(description: "a management address starts with https://, http:// or a host name")
+        }
+    }
+
+    /// Parses an address without a scheme. Throws if it has a login or a path, or names an AMQP port.
+    private static func hostAndPort(inSchemeless text: String, authority: Substring) throws(Invalid) -> (
+        host: Substring, port: Int?
+    ) {
         guard !text.contains("@") else {
             throw Invalid(
                 description: "an address cannot contain a login; use --user, and Warren asks for the password")
@@ -87,14 +107,7 @@ extension BrokerAddress {
                     + "try \(host):\(port + Self.managementPortOffset)"
             )
         }
-        let httpURLs = ["http://\(host):\(port ?? Self.httpPort)"]
-        let httpsPorts = port.map { [$0] } ?? [Self.httpsPort, 443]
-        let httpsURLs = httpsPorts.map { "https://\(host):\($0)" }
-        let isLoopback = HostName(host).isLoopback
-        let remoteURLs = allowsInsecure ? httpsURLs + httpURLs : httpsURLs
-        self.init(
-            urls: isLoopback ? httpURLs + httpsURLs.prefix(1) : remoteURLs,
-            name: String(authority), isWhole: false, lacksPlainHTTP: !isLoopback && !allowsInsecure)
+        return (host, port)
     }
 
     /// Whether the password would cross the network unencrypted, because this is an `http` URL of another machine.

@@ -78,6 +78,17 @@ package struct ContextFile: Sendable {
         guard let list = sections["contexts"], list.scalar?.string != "" else {
             return ContextFile(contexts: [], notify: notify, file: yaml.name)
         }
+        var contexts = try readContexts(list, in: yaml, file: file, mode: mode, home: home)
+        for case .environment(let name)? in contexts.flatMap({ [$0.password, $0.token] }) {
+            notify.secretVariables.insert(name)
+        }
+        for index in contexts.indices { contexts[index].secretVariables = notify.secretVariables }
+        return ContextFile(contexts: contexts, notify: notify, file: yaml.name)
+    }
+
+    private static func readContexts(_ list: Node, in yaml: YAMLFile, file: URL, mode: Int, home: String?)
+        throws(FileError) -> [Context]
+    {
         var contexts: [Context] = []
         for field in try yaml.fields(of: list, at: "contexts", expected: "names of contexts") {
             let isPlain = !field.name.contains { $0.isWhitespace || !$0.unicodeScalars.allSatisfy(\.isPrintable) }
@@ -93,11 +104,7 @@ package struct ContextFile: Sendable {
         guard contexts.count <= maxContexts else {
             throw yaml.error(list, "contexts", "at most \(maxContexts) contexts are allowed")
         }
-        for case .environment(let name)? in contexts.flatMap({ [$0.password, $0.token] }) {
-            notify.secretVariables.insert(name)
-        }
-        for index in contexts.indices { contexts[index].secretVariables = notify.secretVariables }
-        return ContextFile(contexts: contexts, notify: notify, file: yaml.name)
+        return contexts
     }
 
     /// - Throws: If no context has this name. The error lists the known names.

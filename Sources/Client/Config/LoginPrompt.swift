@@ -60,13 +60,18 @@ package enum LoginPrompt {
             tcsetattr(STDIN_FILENO, TCSANOW, &originalSettings)
             for (number, handler) in previousHandlers { signal(number, handler) }
         }
+        var silentSettings = settingsWithoutEcho
+        // `TCSAFLUSH` discards input that was typed ahead, because that input has already been echoed.
+        return tcsetattr(STDIN_FILENO, TCSAFLUSH, &silentSettings) == 0 ? read() : nil
+    }
+
+    private static var settingsWithoutEcho: termios {
         var silentSettings = originalSettings
         // Echo only the line break that ends the password.
         silentSettings.c_lflag = silentSettings.c_lflag & ~tcflag_t(ECHO) | tcflag_t(ECHONL)
         // Disable ctrl-z, because after `fg` the shell would have switched the echo on again.
         let noKey = UInt8(truncatingIfNeeded: fpathconf(STDIN_FILENO, Int32(_PC_VDISABLE)))
         withUnsafeMutableBytes(of: &silentSettings.c_cc) { $0[Int(VSUSP)] = noKey }
-        // `TCSAFLUSH` discards input that was typed ahead, because that input has already been echoed.
-        return tcsetattr(STDIN_FILENO, TCSAFLUSH, &silentSettings) == 0 ? read() : nil
+        return silentSettings
     }
 }

@@ -80,31 +80,41 @@ package struct NewContext: Hashable, Sendable {
             return fileLines.joined(separator: newline) + newline
         }
         let contextsNode = sections[contextsIndex].value
-        if let mark = contextsNode.mapping == nil ? nil : contextsNode.mark, fileLines.indices.contains(mark.line - 1) {
-            // The contexts may be written as a flow mapping, in braces.
-            let line = fileLines[mark.line - 1].unicodeScalars
-            if line.dropFirst(mark.column - 1).first == "{" {
-                let entry = "\(Self.quoted(name)): {\(fields.joined(separator: ", "))}"
-                fileLines[mark.line - 1] =
-                    String(line.prefix(mark.column)) + entry + (contextsNode.mapping?.isEmpty == true ? "" : ", ")
-                    + String(line.dropFirst(mark.column))
-                return fileLines.joined(separator: newline) + newline
-            }
+        if !insertIntoBraces(of: contextsNode, in: &fileLines) {
+            let nextSectionIndex = sections.dropFirst(contextsIndex + 1).first?.key.mark.map { $0.line - 1 }
+            let insertionIndex = Self.endOfSection(before: nextSectionIndex, in: fileLines, margin: margin)
+            let indent = contextsNode.mapping?.first?.key.mark.map { $0.column - 1 } ?? margin + 2
+            fileLines.insert(contentsOf: lines(indent: indent, step: max(1, indent - margin)), at: insertionIndex)
         }
-        // Insert after the last context, but before blank lines and unindented comments, which belong to the next
-        // section.
-        let nextSectionIndex = sections.dropFirst(contextsIndex + 1).first?.key.mark.map { $0.line - 1 }
-        var insertionIndex = min(fileLines.count, nextSectionIndex ?? fileLines.count)
-        while insertionIndex > 0 {
-            let previousLine = fileLines[insertionIndex - 1]
+        return fileLines.joined(separator: newline) + newline
+    }
+
+    /// Inserts this context if the contexts are written as a flow mapping, in braces. Returns whether they are.
+    private func insertIntoBraces(of contextsNode: Node, in fileLines: inout [String]) -> Bool {
+        guard let mapping = contextsNode.mapping, let mark = contextsNode.mark,
+            fileLines.indices.contains(mark.line - 1)
+        else { return false }
+        let line = fileLines[mark.line - 1].unicodeScalars
+        guard line.dropFirst(mark.column - 1).first == "{" else { return false }
+        let entry = "\(Self.quoted(name)): {\(fields.joined(separator: ", "))}"
+        let separator = mapping.isEmpty ? "" : ", "
+        fileLines[mark.line - 1] =
+            String(line.prefix(mark.column)) + entry + separator + String(line.dropFirst(mark.column))
+        return true
+    }
+
+    /// The index after the last line of a section. Blank lines and unindented comments at its end belong to the next
+    /// section.
+    private static func endOfSection(before nextSectionIndex: Int?, in fileLines: [String], margin: Int) -> Int {
+        var endIndex = min(fileLines.count, nextSectionIndex ?? fileLines.count)
+        while endIndex > 0 {
+            let previousLine = fileLines[endIndex - 1]
             guard previousLine.allSatisfy(\.isWhitespace) || previousLine.dropFirst(margin).hasPrefix("#") else {
                 break
             }
-            insertionIndex -= 1
+            endIndex -= 1
         }
-        let indent = contextsNode.mapping?.first?.key.mark.map { $0.column - 1 } ?? margin + 2
-        fileLines.insert(contentsOf: lines(indent: indent, step: max(1, indent - margin)), at: insertionIndex)
-        return fileLines.joined(separator: newline) + newline
+        return endIndex
     }
 
     private func lines(indent: Int, step: Int = 2) -> [String] {

@@ -69,7 +69,11 @@ package final class Tunnel: Sendable {
     /// Why nothing may be sent to the tunnel's ports now; nil while its command runs. Once the command has ended, any
     /// program may listen there, including a tunnel to another broker.
     @Sendable package func obstacle() -> String? {
-        currentProcess.withLock { $0?.hasEnded == false } ? nil : "its tunnel is down"
+        let isRunning = currentProcess.withLock { process in
+            guard let process else { return false }
+            return !process.hasEnded
+        }
+        return isRunning ? nil : "its tunnel is down"
     }
 
     /// Replaces the receiver of events.
@@ -206,21 +210,29 @@ private final class TunnelProcess: Sendable {
             groups.withLock { _ = $0.insert(execution.processIdentifier.value) }
         }
         state.hasEnded.store(true, ordering: .relaxed)
-        // Kill the whole process group, because a child of the command may still hold the port.
-        if let group = state.group.withLock({ $0.take() }) {
-            Foundation.kill(-group, SIGKILL)
-            groups.withLock { _ = $0.remove(group) }
-        }
+        killChildren(state)
         // Limit the wait for the last line, because a child that has left the process group may keep the pipe open.
         Task {
             try await Task.sleep(for: outputTimeout)
             send.finish()
         }
         let outputLine = await lastLine.first { _ in true }
+        return describe(result.terminationStatus, lastLine: outputLine)
+    }
+
+    private static func describe(_ status: TerminationStatus, lastLine outputLine: String?) -> String {
         let detail = outputLine.flatMap { $0.isEmpty ? nil : " (\($0))" } ?? ""
-        switch result.terminationStatus {
+        switch status {
         case .exited(let code): return "ended with status \(code)\(detail)"
         case .signaled(let number): return "was ended by signal \(number)\(detail)"
+        }
+    }
+
+    private static func killChildren(_ state: State) {
+        // Kill the whole process group, because a child of the command may still hold the port.
+        if let group = state.group.withLock({ $0.take() }) {
+            Foundation.kill(-group, SIGKILL)
+            groups.withLock { _ = $0.remove(group) }
         }
     }
 

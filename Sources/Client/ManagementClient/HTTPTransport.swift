@@ -70,6 +70,20 @@ final class HTTPTransport: Sendable {
         self.url = url
         self.limits = limits
         self.credentials = credentials
+        var configuration = Self.clientConfiguration(for: url, limits: limits, tls: tls, proxy: proxy)
+        // Each client has a single event loop, so that an exchange needs no lock.
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
+        configuration.connectionPool.idleTimeout = Self.idleTimeout
+        reading = HTTPClient(eventLoopGroup: loop, configuration: configuration)
+        configuration.connectionPool.idleTimeout = Self.idleTimeoutForChanges
+        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = RemoteLimits.changesInFlight
+        changing = HTTPClient(eventLoopGroup: loop, configuration: configuration)
+    }
+
+    /// The settings that the client for reading and the client for changes share.
+    private static func clientConfiguration(
+        for url: EndpointURL, limits: RemoteLimits, tls: TLSConfiguration, proxy: ProxyServer?
+    ) -> HTTPClient.Configuration {
         var configuration = HTTPClient.Configuration()
         configuration.tlsConfiguration = tls
         configuration.httpVersion = .http1Only
@@ -94,13 +108,7 @@ final class HTTPTransport: Sendable {
                 }
             }
         }
-        // Each client has a single event loop, so that an exchange needs no lock.
-        let loop = MultiThreadedEventLoopGroup.singleton.next()
-        configuration.connectionPool.idleTimeout = Self.idleTimeout
-        reading = HTTPClient(eventLoopGroup: loop, configuration: configuration)
-        configuration.connectionPool.idleTimeout = Self.idleTimeoutForChanges
-        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = RemoteLimits.changesInFlight
-        changing = HTTPClient(eventLoopGroup: loop, configuration: configuration)
+        return configuration
     }
 
     private static func checkCertificate(of channel: any Channel, for host: HostName) throws {
@@ -156,19 +164,24 @@ final class HTTPTransport: Sendable {
                 body: request.body.map { .byteBuffer($0) })
             let exchange = HTTPExchange(
                 message, client: request.method == .GET ? reading : changing, limits: limits, sink: request.sink)
-            let loop = exchange.result.futureResult.eventLoop
-            let timer = loop.scheduleTask(in: TimeAmount(limits.requestTimeout)) {
-                exchange.result.fail(HTTPClientError.deadlineExceeded)
-            }
-            defer { timer.cancel() }
-            return try await withTaskCancellationHandler {
-                loop.execute { exchange.start() }
-                return try await exchange.result.futureResult.get()
-            } onCancel: {
-                exchange.result.fail(HTTPClientError.cancelled)
-            }
+            return try await run(exchange)
         } catch {
             throw endpointError(error, of: request)
+        }
+    }
+
+    /// Starts an exchange and waits for its reply, until the request timeout or until the task is cancelled.
+    private func run(_ exchange: HTTPExchange) async throws -> Reply {
+        let loop = exchange.result.futureResult.eventLoop
+        let timer = loop.scheduleTask(in: TimeAmount(limits.requestTimeout)) {
+            exchange.result.fail(HTTPClientError.deadlineExceeded)
+        }
+        defer { timer.cancel() }
+        return try await withTaskCancellationHandler {
+            loop.execute { exchange.start() }
+            return try await exchange.result.futureResult.get()
+        } onCancel: {
+            exchange.result.fail(HTTPClientError.cancelled)
         }
     }
 

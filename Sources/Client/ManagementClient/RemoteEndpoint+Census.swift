@@ -3,9 +3,9 @@ package import WarrenManagementModel
 
 /// The counts of all queues at once.
 ///
-/// The Prometheus metrics are preferred because they cost the broker least. On RabbitMQ 4.3.6 with 10,000 queues, the
-/// metrics take 0.17 s of CPU time, the list with a few columns 0.8 s, and a page sorted by messages 1.1 s. Fetching
-/// one queue takes 1 ms, so fetching 30 queues one by one costs a tenth as much as a page filtered to their names.
+/// The Prometheus metrics are preferred because they take the least CPU time on the broker. RabbitMQ 4.3.6 with 10,000
+/// queues takes 0.17 s for the metrics, 0.8 s for the list with a few columns, and 1.1 s for a page sorted by messages.
+/// Fetching one queue takes 1 ms, so 30 queues take 30 ms, a tenth of the time for a page filtered to their names.
 extension RemoteEndpoint: QueueCounting {
     /// Cached replies that other requests reuse instead of fetching them again.
     struct Recent {
@@ -33,18 +33,25 @@ extension RemoteEndpoint: QueueCounting {
                 census.missing.append(.init(node: node, reason: "it is down"))
             }
             if census.missing.isEmpty { return census }
-            return capabilities.product == .rabbitMQ ? try await completed(census, vhost: vhost) : nil
+            return capabilities.product == .rabbitMQ
+                ? try await addingQueuesOfMissingNodes(to: census, vhost: vhost) : nil
         case .failure(let failure):
             guard capabilities.product == .rabbitMQ else { return nil }
-            let began = ContinuousClock.now
-            do throws(EndpointError) {
-                let entries = try await listCounts(vhost: vhost)
-                return QueueCounts(
-                    entries: entries, source: .management(reason: failure.reason), replyTime: .now - began)
-            } catch .server(status: 500, _) {
-                // The broker's statistics are failing. Pages of queues can be read without them.
-                return nil
-            }
+            return try await censusFromManagementAPI(vhost: vhost, because: failure.reason)
+        }
+    }
+
+    private func censusFromManagementAPI(vhost: String?, because reason: String) async throws(EndpointError)
+        -> QueueCounts?
+    {
+        let began = ContinuousClock.now
+        do throws(EndpointError) {
+            let entries = try await listCounts(vhost: vhost)
+            return QueueCounts(
+                entries: entries, source: .management(reason: reason), replyTime: .now - began)
+        } catch .server(status: 500, _) {
+            // The broker's statistics are failing. Pages of queues can be read without them.
+            return nil
         }
     }
 
@@ -58,19 +65,10 @@ extension RemoteEndpoint: QueueCounting {
     }
 
     /// Adds the queues of the missing nodes, so that a closed port or a crash hides no queue.
-    private func completed(_ census: QueueCounts, vhost: String?) async throws(EndpointError) -> QueueCounts {
-        let answeringNodes = census.answeringNodes
-        var missingEntries: [QueueCounts.Entry]
-        if let cache = recent.withLock({ $0.others }), cache.vhost.exact == vhost.exact, cache.beside == answeringNodes,
-            .now - cache.at < QueueCounts.missingNodesInterval
-        {
-            missingEntries = cache.entries
-        } else {
-            missingEntries = try await listCounts(vhost: vhost).filter { entry in
-                !answeringNodes.contains { $0 == entry.node }
-            }
-            recent.withLock { $0.others = (missingEntries, vhost, answeringNodes, .now) }
-        }
+    private func addingQueuesOfMissingNodes(to census: QueueCounts, vhost: String?) async throws(EndpointError)
+        -> QueueCounts
+    {
+        var missingEntries = try await listCounts(vhost: vhost, exceptOn: census.answeringNodes)
         var census = census
         let countedIDs = Set(census.entries.lazy.filter { $0.node != nil }.map(\.id))
         missingEntries.removeAll { countedIDs.contains($0.id) }
@@ -78,6 +76,22 @@ extension RemoteEndpoint: QueueCounting {
         census.entries.removeAll { missingIDs.contains($0.id) }
         census.entries += missingEntries
         return census
+    }
+
+    /// The counts of the queues on all nodes but these, from the management API or from a recent reply of it.
+    private func listCounts(vhost: String?, exceptOn answeringNodes: [String]) async throws(EndpointError)
+        -> [QueueCounts.Entry]
+    {
+        if let cache = recent.withLock({ $0.others }), cache.vhost.exact == vhost.exact, cache.beside == answeringNodes,
+            .now - cache.at < QueueCounts.missingNodesInterval
+        {
+            return cache.entries
+        }
+        let entries = try await listCounts(vhost: vhost).filter { entry in
+            !answeringNodes.contains { $0 == entry.node }
+        }
+        recent.withLock { $0.others = (entries, vhost, answeringNodes, .now) }
+        return entries
     }
 
     private func scrape(
@@ -102,8 +116,15 @@ extension RemoteEndpoint: QueueCounting {
         guard !permittedVhosts.isEmpty else {
             return .failure(.init(reason: "the user has no permission in this vhost"))
         }
+        return await scrape(permittedVhosts, only: vhost, overview, on: capabilities.product)
+    }
+
+    private func scrape(
+        _ permittedVhosts: Set<ExactName>, only vhost: String?, _ overview: Overview,
+        on product: EndpointCapabilities.Product
+    ) async -> Result<QueueCounts, MetricsScraper.Failure> {
         do throws(MetricsScraper.Failure) {
-            guard capabilities.product == .lavinMQ, scraper.addresses.named.isEmpty else {
+            guard product == .lavinMQ, scraper.addresses.named.isEmpty else {
                 return .success(try await scraper.census(overview, vhosts: permittedVhosts, only: vhost))
             }
             // LavinMQ does not list its metrics port, and serves the same metrics on the management port.

@@ -35,6 +35,8 @@ extension RemoteEndpoint: HistoryKeeping {
 }
 
 extension KeptSample {
+    private typealias TimedSeries = (figure: Figure, samples: [(time: Double, value: Double)])
+
     /// The seconds between the values in a log of LavinMQ.
     private static let logStep = 5
 
@@ -45,7 +47,7 @@ extension KeptSample {
     /// oldest first, without timestamps.
     static func all(in answer: JSONValue, span: Int = 65, step: Int = 5) -> [KeptSample] {
         let parts = [answer, answer["message_stats"], answer["queue_totals"]].compactMap { $0 }
-        var timedSeries: [(figure: Figure, samples: [(time: Double, value: Double)])] = []
+        var timedSeries: [TimedSeries] = []
         var figuresByAge = [[Figure: Double]](repeating: [:], count: span / step)
         for figure in Figure.allCases {
             let details = parts.compactMap { $0[figure.rawValue + "_details"] }.first
@@ -53,14 +55,17 @@ extension KeptSample {
             for (stepsAgo, value) in zip(figuresByAge.indices, (log?.items ?? []).reversed()) where step == logStep {
                 figuresByAge[stepsAgo][figure] = value.figure
             }
-            let samples = (details?["samples"]?.items ?? []).compactMap { sample -> (time: Double, value: Double)? in
-                guard let milliseconds = sample["timestamp"]?.figure, let value = sample["sample"]?.figure else {
-                    return nil
-                }
-                return (milliseconds / 1000, value)
-            }
+            let samples = timedSamples(in: details)
             if !samples.isEmpty { timedSeries.append((figure, figure.isLevel ? samples : rates(of: samples))) }
         }
+        place(timedSeries, in: &figuresByAge, step: step)
+        return figuresByAge.enumerated().reversed().filter { !$0.element.isEmpty }.map {
+            KeptSample(age: .seconds($0.offset * step), figures: $0.element)
+        }
+    }
+
+    /// Stores each timed sample under its age, which is counted in steps.
+    private static func place(_ timedSeries: [TimedSeries], in figuresByAge: inout [[Figure: Double]], step: Int) {
         // A queue's gauges may have one more sample than its counters, with a timestamp in the future. So take the
         // earliest of the newest timestamps as now.
         let now = timedSeries.compactMap { $0.samples.first?.time }.min() ?? 0
@@ -70,8 +75,15 @@ extension KeptSample {
                 if let stepsAgo, figuresByAge.indices.contains(stepsAgo) { figuresByAge[stepsAgo][figure] = value }
             }
         }
-        return figuresByAge.enumerated().reversed().filter { !$0.element.isEmpty }.map {
-            KeptSample(age: .seconds($0.offset * step), figures: $0.element)
+    }
+
+    /// The `samples` in one of RabbitMQ's `…_details` objects, with their times in seconds.
+    private static func timedSamples(in details: JSONValue?) -> [(time: Double, value: Double)] {
+        (details?["samples"]?.items ?? []).compactMap { sample -> (time: Double, value: Double)? in
+            guard let milliseconds = sample["timestamp"]?.figure, let value = sample["sample"]?.figure else {
+                return nil
+            }
+            return (milliseconds / 1000, value)
         }
     }
 

@@ -40,7 +40,9 @@ extension RemoteEndpoint {
     package func channels(_ request: ListRequest) async throws(EndpointError) -> Page<ChannelInfo> {
         var page: Page<ChannelInfo> = try await list(
             "/api/channels", request, what: "the list of channels", name: \.name, vhost: \.vhost, tag: "monitoring")
-        page.items = await naming(page.items.map(withDrops))
+        let correctedChannels = page.items.map(withDrops)
+        // The broker reports only the connection of a channel, so look up the name of its client.
+        page.items = await naming(correctedChannels)
         return page
     }
 
@@ -48,7 +50,8 @@ extension RemoteEndpoint {
     package func channel(name: String) async throws(EndpointError) -> ChannelInfo {
         let path = "/api/channels/\(name.percentEncoded)"
         let channel: ChannelInfo = try await get(path, "channel '\(name)'", tag: "monitoring")
-        return await naming([withDrops(channel)])[0]
+        let correctedChannel = withDrops(channel)
+        return await naming([correctedChannel])[0]
     }
 
     /// The consumers of a vhost, or of all that the user may see.
@@ -57,16 +60,16 @@ extension RemoteEndpoint {
         let consumers: [ConsumerInfo] = try await getList(
             "/api/consumers\(scope)", "the list of consumers", tag: "management"
         ).items
-        return await naming(try await withOneActive(consumers))
+        return await naming(try await correctingActiveConsumers(consumers))
     }
 
-    /// The maximum number of queues that ``withOneActive(_:)`` requests to find their single active consumer.
+    /// The maximum number of queues that are requested to find their single active consumer.
     private static let maxDisputedQueues = 20
 
     /// Corrects the list so that no queue has two single active consumers. After such a consumer was replaced, RabbitMQ
     /// 4.3 can list both the old and the new one as active, even after the queue is deleted. The queue's own details
     /// name the right one.
-    private func withOneActive(_ consumers: [ConsumerInfo]) async throws(EndpointError) -> [ConsumerInfo] {
+    private func correctingActiveConsumers(_ consumers: [ConsumerInfo]) async throws(EndpointError) -> [ConsumerInfo] {
         let activeByQueue = Dictionary(grouping: consumers.filter(\.isSingleActive).compactMap(\.queue)) { $0 }
         var consumers = consumers
         let disputedQueues = activeByQueue.filter { $0.value.count > 1 }.keys.sorted()

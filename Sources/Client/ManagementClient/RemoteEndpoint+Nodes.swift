@@ -150,19 +150,25 @@ final class NodeLinks: Sendable {
         // ports that the broker reports cannot be used from here.
         guard listeners.contains(where: { $0.node == overview.node && $0.port == url.port }) else { return }
         for listener in listeners.prefix(Self.maxNeighbours) where listener.node != overview.node {
-            guard let node = listener.node, let port = listener.port, let host = listener.hosts(seenFrom: url).first,
-                let address = try? EndpointURL("\(scheme)://\(host):\(port)\(url.path)"),
-                address.user == nil, address.path == url.path, heartbeats(to: node)?.url != address
-            else { continue }
-            do {
-                let proxy = try proxies.proxy(for: address.hostName, isEncrypted: url.isEncrypted)
-                let link = HTTPTransport(
-                    address, credentials: nil, limits: Self.heartbeatLimits, tls: tls, proxy: proxy,
-                    obstacle: ownLink.obstacle)
-                neighbourLinks.withLock { if $0[node] != nil || $0.count < Self.maxNeighbours { $0[node] = link } }
-            } catch {
-                // The proxy for this host is misconfigured: the node has no heartbeat, and the console says so.
-            }
+            addNeighbour(at: listener, scheme: scheme)
+        }
+    }
+
+    /// Creates the heartbeat connection to a listener's node, unless there is one with the same address.
+    private func addNeighbour(at listener: Listener, scheme: String) {
+        let url = ownLink.url
+        guard let node = listener.node, let port = listener.port, let host = listener.hosts(seenFrom: url).first,
+            let address = try? EndpointURL("\(scheme)://\(host):\(port)\(url.path)"),
+            address.user == nil, address.path == url.path, heartbeats(to: node)?.url != address
+        else { return }
+        do {
+            let proxy = try proxies.proxy(for: address.hostName, isEncrypted: url.isEncrypted)
+            let link = HTTPTransport(
+                address, credentials: nil, limits: Self.heartbeatLimits, tls: tls, proxy: proxy,
+                obstacle: ownLink.obstacle)
+            neighbourLinks.withLock { if $0[node] != nil || $0.count < Self.maxNeighbours { $0[node] = link } }
+        } catch {
+            // The proxy for this host is misconfigured: the node has no heartbeat, and the console says so.
         }
     }
 

@@ -23,13 +23,7 @@ extension RemoteEndpoint: Surveying {
     package func queuesWithPast(_ ids: [QueueID]) async throws(EndpointError) -> [(
         queue: QueueInfo, past: KeptCounters
     )] {
-        var remainingBytes = Self.maxFilterLength
-        let patterns = Set(ids.map(\.name)).sorted().map { Self.pattern(matching: $0) }
-        let names = patterns.prefix { name in
-            remainingBytes -= "\(name)|".percentEncoded.utf8.count
-            return remainingBytes >= 0
-        }
-        let filter = "^(\(names.joined(separator: "|")))$".percentEncoded
+        let filter = Self.nameFilter(matching: ids)
         // The filter also matches queues with the same names in other vhosts. There may be hundreds of those, so limit
         // the page size.
         let pageSize = min(2 * ids.count, EndpointCapabilities.largestPage)
@@ -37,6 +31,17 @@ extension RemoteEndpoint: Surveying {
         let page: Page<QueueWithSamples> = try await get(
             "/api/queues" + Self.query("lengths", "msg_rates") + paging, "the history of the queues", tag: "management")
         return page.items.filter { ids.contains($0.queue.id) }.map { ($0.queue, $0.samples.counters) }
+    }
+
+    /// A percent-encoded regular expression for as many of the queues' names as fit into ``maxFilterLength``.
+    private static func nameFilter(matching ids: [QueueID]) -> String {
+        var remainingBytes = Self.maxFilterLength
+        let patterns = Set(ids.map(\.name)).sorted().map { Self.pattern(matching: $0) }
+        let names = patterns.prefix { name in
+            remainingBytes -= "\(name)|".percentEncoded.utf8.count
+            return remainingBytes >= 0
+        }
+        return "^(\(names.joined(separator: "|")))$".percentEncoded
     }
 
     /// A regular expression that matches a name, and possibly others: any byte but a letter or a digit is a wildcard.
@@ -162,17 +167,18 @@ private struct Samples: Decodable {
                     .samples
             }
         }
-        // A queue's gauges have one more sample than its counters, with a timestamp in the future. Find the newest
-        // timestamp that is not in the future, and drop later samples.
-        let newestTimestamps = samplesByName.values.compactMap(\.first?.timestamp)
-        let now: Int? =
-            if Set(newestTimestamps).count > 1 {
-                newestTimestamps.min()
-            } else {
-                // Without counters there are only gauges, so exclude their newest sample.
-                newestTimestamps.first.map { stats == nil ? $0 &- 1 : $0 }
-            }
+        let now = Self.currentTimestamp(in: samplesByName, hasCounters: stats != nil)
         let figures = samplesByName.mapValues { samples in samples.drop { $0.timestamp > now ?? .max }.map(\.sample) }
         counters = KeptCounters(figures: figures)
+    }
+
+    /// The newest timestamp that is not in the future. A queue's gauges have one more sample than its counters, and
+    /// that sample's timestamp is in the future.
+    private static func currentTimestamp(in samplesByName: [String: [Details.Sample]], hasCounters: Bool) -> Int? {
+        let newestTimestamps = samplesByName.values.compactMap(\.first?.timestamp)
+        if Set(newestTimestamps).count > 1 { return newestTimestamps.min() }
+        guard let newest = newestTimestamps.first else { return nil }
+        // Without counters there are only gauges, so exclude their newest sample.
+        return hasCounters ? newest : newest &- 1
     }
 }

@@ -67,19 +67,7 @@ extension RemoteEndpoint {
         let vhost = request.vhost
         let pageIDs = Set(queues.map(\.id))
         let isCompleteList = page.isWhole && request.nameFilter.isEmpty
-        let settings: [QueueID: QueueInfo]
-        // Reuse the cached settings unless they contain a queue that the page lacks. Only a new list shows whether that
-        // queue was deleted or its node is down.
-        if let cache = recent.withLock({ $0.settings }), cache.vhost.exact == vhost.exact,
-            .now - cache.at < Self.settingsLifetime,
-            !isCompleteList || cache.queues.keys.allSatisfy(pageIDs.contains)
-        {
-            settings = cache.queues
-        } else {
-            let freshSettings = Dictionary(try await everyQueue(vhost: vhost).map { ($0.id, $0) }) { $1 }
-            recent.withLock { $0.settings = (freshSettings, vhost, .now) }
-            settings = freshSettings
-        }
+        let settings = try await queueSettings(in: vhost, allQueueIDs: isCompleteList ? pageIDs : nil)
         for index in queues.indices where queues[index].effectivePolicyDefinition == nil {
             guard let queueSettings = settings[queues[index].id] else { continue }
             queues[index].effectivePolicyDefinition = queueSettings.effectivePolicyDefinition
@@ -92,11 +80,27 @@ extension RemoteEndpoint {
         page.isUnsorted = isUnsorted
     }
 
+    /// The settings of a vhost's queues. The cached ones are reused, unless they contain a queue that `allQueueIDs`
+    /// lacks: only a new list shows whether that queue was deleted or its node is down.
+    private func queueSettings(in vhost: String?, allQueueIDs: Set<QueueID>?) async throws(EndpointError)
+        -> [QueueID: QueueInfo]
+    {
+        if let cache = recent.withLock({ $0.settings }), cache.vhost.exact == vhost.exact,
+            .now - cache.at < Self.settingsLifetime
+        {
+            guard let allQueueIDs else { return cache.queues }
+            if cache.queues.keys.allSatisfy(allQueueIDs.contains) { return cache.queues }
+        }
+        let freshSettings = Dictionary(try await everyQueue(vhost: vhost).map { ($0.id, $0) }) { $1 }
+        recent.withLock { $0.settings = (freshSettings, vhost, .now) }
+        return freshSettings
+    }
+
     /// Fills in the alarms of the running nodes from the health check. If the broker has no such check, the alarms stay
     /// unknown.
     func addAlarms(to nodes: inout [NodeInfo]) async throws(EndpointError) {
         guard let alarms = try await alarms() else { return }
-        for index in nodes.indices where nodes[index].running != false { nodes[index].take(alarms) }
+        for index in nodes.indices where nodes[index].running != false { nodes[index].setAlarms(from: alarms) }
     }
 
     /// `GET /api/health/checks/alarms`.
@@ -104,7 +108,7 @@ extension RemoteEndpoint {
         let alarms = try await alarms() ?? []
         return Set(alarms.map(\.node)).sorted().map { name in
             var node = NodeInfo(name: name)
-            node.take(alarms)
+            node.setAlarms(from: alarms)
             return node
         }
     }
@@ -157,7 +161,7 @@ private struct AlarmCheck: Decodable {
 }
 
 extension NodeInfo {
-    fileprivate mutating func take(_ alarms: [AlarmCheck.Alarm]) {
+    fileprivate mutating func setAlarms(from alarms: [AlarmCheck.Alarm]) {
         let resources = alarms.filter { $0.node == name }.map(\.resource)
         // RabbitMQ 3.10 calls the disk resource "disk", and 4.3 calls it "disk space".
         memAlarm = resources.contains("memory")

@@ -156,13 +156,15 @@ package final class RemoteEndpoint: Inspecting, Administering {
         }
         if areStatisticsOff || areFailing(.nodes) { try await addAlarms(to: &nodes) }
         recent.withLock { $0.downNodes = nodes.filter { $0.running == false }.map(\.name) }
-        // If the versions of the nodes have changed, discard the cached capabilities.
-        let versions = Set(nodes.compactMap(\.version))
-        if !versions.isEmpty {
-            let previousVersions = releases.withLock { exchange(&$0, with: versions) }
-            if let previousVersions, previousVersions != versions { known.withLock { $0 = nil } }
-        }
+        discardCapabilitiesIfVersionsChanged(on: nodes)
         return nodes.sorted { $0.name < $1.name }
+    }
+
+    private func discardCapabilitiesIfVersionsChanged(on nodes: [NodeInfo]) {
+        let versions = Set(nodes.compactMap(\.version))
+        guard !versions.isEmpty else { return }
+        let previousVersions = releases.withLock { exchange(&$0, with: versions) }
+        if let previousVersions, previousVersions != versions { known.withLock { $0 = nil } }
     }
 
     /// - Throws: `notFound` if the queue does not exist.

@@ -15,7 +15,7 @@ final class ReplyCache: Sendable {
 
     /// How long a reply is kept by default.
     static let lifetime = Duration.seconds(70)
-    /// The lifetime for lists of all queues, which are rarely polled. Caching them for long costs little, because the
+    /// The lifetime for lists of all queues, which are rarely polled. A long lifetime takes little memory, as the
     /// caller keeps their items anyway.
     static let longLifetime = Duration.seconds(900)
 
@@ -40,7 +40,9 @@ final class ReplyCache: Sendable {
         let lastIndexByHash = Dictionary(zip(lastEntry?.itemHashes ?? [], lastItems.indices)) { first, _ in first }
         // Replace the unchanged objects with `null` so that the decoder skips them, then fill them in from the last
         // list.
-        let unchangedRanges = zip(ranges, hashes).filter { lastIndexByHash[$0.1] != nil }.map(\.0)
+        let unchangedRanges = zip(ranges, hashes).compactMap { range, hash in
+            lastIndexByHash[hash] == nil ? nil : range
+        }
         let changedList: RemoteList<Sent?> = try HTTPTransport.decode(
             Self.replacingWithNull(unchangedRanges, in: body), what: request.resource)
         let items = zip(changedList.items, hashes).compactMap { sentItem, hash in

@@ -60,25 +60,19 @@ extension RemoteEndpoint {
         _ order: MoveOrder, to target: String, as name: String, every interval: Duration, patience: Duration,
         report: @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
-        let readyAtStart = try await ready(order.from)
+        let readyAtStart = try await readyCount(of: order.from)
         if readyAtStart == 0, order.count != MoveOrder.all { return MoveTally() }
         let id = ObjectID(vhost: order.from.vhost, name: name)
         let path = Self.path("parameters/shovel", id)
-        do throws(EndpointError) {
-            try await sendAnyway(
-                HTTPTransport.Request(
-                    method: .PUT, path: path, resource: "a shovel", doing: "starting", tagNeeded: "policymaker",
-                    body: try HTTPTransport.encode(ShovelBody(order, to: target, ready: readyAtStart))))
-        } catch .refused(_, let reason) where reason.contains("component shovel not found") {
-            throw .notBegun("the move", reason: "the broker has no shovel plugin (rabbitmq_shovel)")
-        }
+        try await startShovel(ShovelBody(order, to: target, ready: readyAtStart), at: path)
         var tally = MoveTally()
         tally.isEstimate = true
         do throws(EndpointError) {
             do throws(EndpointError) {
-                try await follow(path, order, from: readyAtStart, every: interval, patience: patience, &tally, report)
+                try await followShovel(
+                    path, order, from: readyAtStart, every: interval, patience: patience, &tally, report)
             } catch .cancelled {
-                try await remove(path)
+                try await deleteShovel(at: path)
                 tally.unsure = MoveOrder.window
             }
         } catch {
@@ -87,21 +81,32 @@ extension RemoteEndpoint {
         return tally
     }
 
+    private func startShovel(_ body: ShovelBody, at path: String) async throws(EndpointError) {
+        do throws(EndpointError) {
+            try await sendDespiteCancellation(
+                HTTPTransport.Request(
+                    method: .PUT, path: path, resource: "a shovel", doing: "starting", tagNeeded: "policymaker",
+                    body: try HTTPTransport.encode(body)))
+        } catch .refused(_, let reason) where reason.contains("component shovel not found") {
+            throw .notBegun("the move", reason: "the broker has no shovel plugin (rabbitmq_shovel)")
+        }
+    }
+
     /// Follows a shovel until it has finished; deletes it if it moves nothing for too long.
-    private func follow(
+    private func followShovel(
         _ path: String, _ order: MoveOrder, from readyAtStart: Int, every interval: Duration, patience: Duration,
         _ tally: inout MoveTally, _ report: @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) {
         let clock = ContinuousClock()
         var movedAt = clock.now
-        while try await exists(path) {
-            let readyNow = try await ready(order.from)
+        while try await shovelExists(at: path) {
+            let readyNow = try await readyCount(of: order.from)
             let moved = min(order.count, max(0, readyAtStart - readyNow))
             if moved != tally.moved { movedAt = clock.now }
             tally.moved = moved
             report(tally)
             if clock.now - movedAt > patience {
-                try await remove(path)
+                try await deleteShovel(at: path)
                 tally.unsure = MoveOrder.window
                 tally.problem = "the queue has not shrunk for a minute; the broker's log may say why"
                 return
@@ -113,13 +118,13 @@ extension RemoteEndpoint {
 
     /// The number of ready messages. For a classic queue it is exact only in a reply without statistics, and RabbitMQ
     /// 3.10 has such replies only for lists.
-    private func ready(_ id: QueueID) async throws(EndpointError) -> Int {
+    private func readyCount(of id: QueueID) async throws(EndpointError) -> Int {
         let queue = try await listedQueue(id, withStatistics: false)
         // Clamp negative numbers from a faulty broker, so that subtracting two counts cannot overflow.
         return max(0, queue.messagesReady ?? 0)
     }
 
-    private func exists(_ path: String) async throws(EndpointError) -> Bool {
+    private func shovelExists(at path: String) async throws(EndpointError) -> Bool {
         do throws(EndpointError) {
             try await send(HTTPTransport.Request(method: .GET, path: path, resource: "the shovel"))
             return true
@@ -128,9 +133,9 @@ extension RemoteEndpoint {
         }
     }
 
-    private func remove(_ path: String) async throws(EndpointError) {
+    private func deleteShovel(at path: String) async throws(EndpointError) {
         do throws(EndpointError) {
-            try await sendAnyway(
+            try await sendDespiteCancellation(
                 HTTPTransport.Request(method: .DELETE, path: path, resource: "the shovel", doing: "stopping"))
         } catch .notFound {
             // The shovel has finished and deleted itself.
@@ -139,7 +144,7 @@ extension RemoteEndpoint {
 
     /// Sends a request and waits for its reply even if the calling task is cancelled. Otherwise a shovel that was just
     /// started, or that should be deleted, might go on unnoticed.
-    private func sendAnyway(_ request: HTTPTransport.Request) async throws(EndpointError) {
+    private func sendDespiteCancellation(_ request: HTTPTransport.Request) async throws(EndpointError) {
         let failure = await Task { () async -> EndpointError? in
             do throws(EndpointError) {
                 try await send(request)

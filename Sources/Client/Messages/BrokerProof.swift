@@ -57,15 +57,7 @@ struct BrokerProof {
         _ uri: AMQPURI, on loop: (any EventLoop)? = nil, isProven: Bool = false
     ) async throws -> ClientConnection {
         let name = Self.prefix + String(UInt64.random(in: .min ... .max), radix: 16)
-        let connection: ClientConnection
-        do throws(ClientError) {
-            let greeting = ClientGreeting(connectionName: name) { [overview] in overview?.mayBeCluster($0) ?? true }
-            connection = try await ClientConnection.open(uri, on: loop, greeting: greeting)
-        } catch .otherCluster(let cluster) {
-            throw Unproven("AMQP at \(uri) is another broker, \(cluster)")
-        } catch {
-            throw error
-        }
+        let connection = try await logIn(at: uri, as: name, on: loop)
         guard origin != .thisProcess, !isProven else { return connection }
         var verdict = await findQueue(name, through: connection, in: uri.virtualHost)
         if case .unknown = verdict { verdict = await findConnection(name, to: uri) }
@@ -81,6 +73,18 @@ struct BrokerProof {
         case .other:
             await connection.close()
             throw Unproven("AMQP at \(uri) is not the same broker as \(endpoint.address)")
+        }
+    }
+
+    /// Opens a connection with this name, unless the broker announces the name of another cluster.
+    private func logIn(at uri: AMQPURI, as name: String, on loop: (any EventLoop)?) async throws -> ClientConnection {
+        do throws(ClientError) {
+            let greeting = ClientGreeting(connectionName: name) { [overview] in overview?.mayBeCluster($0) ?? true }
+            return try await ClientConnection.open(uri, on: loop, greeting: greeting)
+        } catch .otherCluster(let cluster) {
+            throw Unproven("AMQP at \(uri) is another broker, \(cluster)")
+        } catch {
+            throw error
         }
     }
 

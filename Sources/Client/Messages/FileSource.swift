@@ -39,7 +39,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
     private let skipped: IndexSet
     /// The lines that this restore has published.
     private var restored = IndexSet()
-    /// The value of `nextLine` when ``saveMarker()`` last ran.
+    /// The value of `nextLine` when ``saveRestoredLines()`` last ran.
     private var markedLine = 0
 
     /// `target` is the address of the broker. After the initializer, the source may be used only on `loop`.
@@ -82,7 +82,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
         loop.preconditionInEventLoop()
         // Note the progress before supplying more, so that killing the process duplicates at most one window of
         // messages.
-        if let problem = noteProgress() { return run.end(because: problem) }
+        if let problem = saveProgress() { return run.end(because: problem) }
         for _ in 0..<Self.linesPerTurn {
             guard run.takesMore, !isExhausted else { return }
             do throws(MessageFileError) { try next()?.give(to: run.receive) } catch { damage = error.description }
@@ -91,7 +91,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
     }
 
     /// Writes `nextLine` to the progress note. Returns an error text on failure, and nil on success.
-    private func noteProgress() -> String? {
+    private func saveProgress() -> String? {
         guard notedLine != nextLine else { return nil }
         // Twelve digits with leading zeros, so that each note overwrites the previous one completely.
         let digits = Array(String(1_000_000_000_000 + nextLine).utf8.dropFirst())
@@ -99,11 +99,11 @@ final class FileSource: MoveSource, @unchecked Sendable {
             return MessageFileError(cannot: "write", notePath).description
         }
         notedLine = nextLine
-        return nextLine - markedLine >= MoveOrder.window ? saveMarker() : nil
+        return nextLine - markedLine >= MoveOrder.window ? saveRestoredLines() : nil
     }
 
     /// Saves which lines were restored. Returns an error text on failure, and nil on success.
-    private func saveMarker() -> String? {
+    private func saveRestoredLines() -> String? {
         markedLine = nextLine
         takenFile?.restored.formUnion(restored)
         do throws(MessageFileError) {
@@ -161,7 +161,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
 
     func finish(_ tally: inout MoveTally) {
         loop.preconditionInEventLoop()
-        let noteProblem = noteProgress() ?? saveMarker()
+        let noteProblem = saveProgress() ?? saveRestoredLines()
         tally.firstLine = firstLine
         tally.problem = tally.problem ?? damage ?? noteProblem
         if isAtEnd, unsettledLines.isEmpty { unlink(notePath) }

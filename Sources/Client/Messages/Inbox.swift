@@ -86,14 +86,21 @@ final class Inbox: Sendable {
             contents.waiting.removeFirst(batch.count)
             contents.weight -= batch.reduce(0) { $0 + $1.message.weight }
             let bytes = batch.reduce(0) { $0 + min($1.message.size, Self.maxCountedBytes) }
-            let now = ContinuousClock.now
-            // When these bytes would have been transferred at `bytesPerSecond`, after those of earlier calls.
-            let transferredAt = max(now, contents.dueAt - hold) + .seconds(1) * bytes / Self.bytesPerSecond
-            contents.dueAt = transferredAt + hold
-            channel.onLoop(afterNanoseconds: UInt64((contents.dueAt - now) / .nanoseconds(1))) { [weak self] _ in
-                self?.acknowledge(upTo: lastTag)
-            }
+            scheduleAcknowledgement(upTo: lastTag, bytes: bytes, after: hold, in: &contents)
             return batch.map(\.message)
+        }
+    }
+
+    /// Acknowledges messages once `hold` has passed, and later still if their `bytes` would exceed the data rate.
+    private func scheduleAcknowledgement(
+        upTo lastTag: UInt64, bytes: Int, after hold: Duration, in contents: inout Contents
+    ) {
+        let now = ContinuousClock.now
+        // When these bytes would have been transferred at `bytesPerSecond`, after those of earlier calls.
+        let transferredAt = max(now, contents.dueAt - hold) + .seconds(1) * bytes / Self.bytesPerSecond
+        contents.dueAt = transferredAt + hold
+        channel.onLoop(afterNanoseconds: UInt64((contents.dueAt - now) / .nanoseconds(1))) { [weak self] _ in
+            self?.acknowledge(upTo: lastTag)
         }
     }
 

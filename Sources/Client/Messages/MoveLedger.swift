@@ -94,13 +94,13 @@ struct MoveLedger {
         guard let position = published.firstIndex(where: { $0.isWaiting && $0.fingerprint == fingerprint }) else {
             return false
         }
-        stay(position, .returned)
+        markAsStaying(position, .returned)
         return true
     }
 
     /// Marks all unconfirmed messages as unsure. They stay in their source queue even if a confirm arrives later.
     mutating func doubtUnanswered() {
-        for position in published.indices where published[position].isWaiting { stay(position, .unsure) }
+        for position in published.indices where published[position].isWaiting { markAsStaying(position, .unsure) }
     }
 
     /// The target confirmed or refused the message with this number, or with `multiple` all up to it. Returns the
@@ -115,15 +115,15 @@ struct MoveLedger {
             published[position].isAnswered = true
             unanswered -= 1
             if !isConfirm, published[position].state == .taken {
-                stay(position, .refused)
+                markAsStaying(position, .refused)
                 isRefused = true
             }
         }
-        return settle()
+        return settleAnsweredMessages()
     }
 
     /// Records that a published message stays in its source queue after all.
-    private mutating func stay(_ position: CircularBuffer<Published>.Index, _ state: State) {
+    private mutating func markAsStaying(_ position: CircularBuffer<Published>.Index, _ state: State) {
         published[position].state = state
         taken -= 1
     }
@@ -136,7 +136,7 @@ struct MoveLedger {
     /// those of confirmed messages that come after unconfirmed ones.
     mutating func deliveriesEnded() -> [Acknowledgement] {
         allowance = nil
-        var acknowledgements = settle()
+        var acknowledgements = settleAnsweredMessages()
         for position in published.indices where published[position].isAnswered && published[position].state == .taken {
             published[position].state = .settled
             tally.moved += 1
@@ -156,7 +156,7 @@ struct MoveLedger {
     }
 
     /// Removes answered messages from the front, in order, and returns their acknowledgements.
-    private mutating func settle() -> [Acknowledgement] {
+    private mutating func settleAnsweredMessages() -> [Acknowledgement] {
         var acknowledgements: [Acknowledgement] = []
         var multipleAckTag: UInt64?
         while let message = published.first, message.isAnswered, allowance != 0 {
@@ -164,9 +164,7 @@ struct MoveLedger {
             firstSequence += 1
             if message.state == .settled { continue }
             guard message.state == .taken else {
-                firstHeld = min(firstHeld ?? message.tag, message.tag)
-                if message.state == .returned { tally.staying[.unroutable, default: 0] += 1 }
-                if message.state == .unsure { tally.unsure += 1 }
+                recordStaying(message)
                 continue
             }
             tally.moved += 1
@@ -184,5 +182,12 @@ struct MoveLedger {
         }
         if let multipleAckTag { acknowledgements.insert(Acknowledgement(tag: multipleAckTag, multiple: true), at: 0) }
         return acknowledgements
+    }
+
+    /// Records that a published message was not accepted by the target, and is held until the end of the move.
+    private mutating func recordStaying(_ message: Published) {
+        firstHeld = min(firstHeld ?? message.tag, message.tag)
+        if message.state == .returned { tally.staying[.unroutable, default: 0] += 1 }
+        if message.state == .unsure { tally.unsure += 1 }
     }
 }

@@ -36,12 +36,9 @@ extension MoveRun {
             order.count = min(order.count, readyCount)
             // Do not consume more messages than the target has room for. The surplus would be requeued, which may
             // change its order and count towards a delivery limit.
-            if let queue = plan.targetQueue, let capacity = plan.capacity(of: queue), let room = broker?.room,
-                let freeSlots = room.spareLength(of: queue.queue, capacity), freeSlots < order.count,
-                order.selection.isEmpty || freeSlots == 0
-            {
-                broker?.cutShort = room.reasonToStop(at: queue.queue, capacity)
-                order.count = freeSlots
+            if let limit = roomLimit(for: order, of: plan, in: broker?.room) {
+                broker?.cutShort = limit.reason
+                order.count = limit.count
             }
         }
         if case .file(let path) = order.target {
@@ -61,6 +58,17 @@ extension MoveRun {
         }
         return MoveRun(
             order, plan, from: source, to: target, publishing: broker, safety: safety, on: loop, report: report)
+    }
+
+    /// How many messages the target queue has room for, and why; nil if that does not reduce the order's count.
+    private static func roomLimit(for order: MoveOrder, of plan: MovePlan, in room: TargetRoom?) -> (
+        count: Int, reason: String
+    )? {
+        guard let queue = plan.targetQueue, let capacity = plan.capacity(of: queue), let room,
+            let freeSlots = room.spareLength(of: queue.queue, capacity), freeSlots < order.count,
+            order.selection.isEmpty || freeSlots == 0
+        else { return nil }
+        return (freeSlots, room.reasonToStop(at: queue.queue, capacity))
     }
 
     private static func prepareTarget(of plan: MovePlan, at end: End) async throws -> (BrokerTarget, Publishing) {

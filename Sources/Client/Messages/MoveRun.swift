@@ -116,7 +116,7 @@ final class MoveRun: @unchecked Sendable {
         } onCancel: {
             soon { [self] in
                 isStopped = true
-                wake()
+                resumeWaiterIfDone()
             }
         }
     }
@@ -124,25 +124,8 @@ final class MoveRun: @unchecked Sendable {
     private func move() async -> MoveTally {
         await onLoop { [self] in tick() }
         do throws(ClientError) {
-            try await target.begin(for: self)
-            if await hasRequiredPermission() { try await source.begin(for: self) }
-            await onLoop { [self] in
-                hasBegun = true
-                goOn()
-            }
-            await wait { [self] in hasEnough }
-            await onLoop { [self] in stopTaking() }
-            try await source.stop(for: self)
-            // Acknowledge the confirmed messages before waiting for the others: messages that are not acknowledged when the
-            // process ends are at both places.
-            await onLoop { [self] in acknowledge(ledger.deliveriesEnded()) }
-            await wait { [self] in ledger.unanswered == 0 || hasWaitedEnough }
-            let heldCount: Int = await onLoop { [self] in
-                acknowledge(ledger.deliveriesEnded())
-                guard ledger.unanswered == 0, ledger.holdsAny else { return 0 }
-                return order.keeps ? received : received - ledger.tally.moved
-            }
-            try await source.end(puttingBack: heldCount, safety)
+            try await takeMessages()
+            try await settleTakenMessages()
         } catch {
             await onLoop { [self] in fail(error) }
         }
@@ -157,6 +140,33 @@ final class MoveRun: @unchecked Sendable {
         }
         if let risk = await safety.finish(meter: meter) { tally.atRisk = [risk] }
         return tally
+    }
+
+    /// Starts the target and the source, and returns once enough messages have been taken.
+    private func takeMessages() async throws(ClientError) {
+        try await target.begin(for: self)
+        if await hasRequiredPermission() { try await source.begin(for: self) }
+        await onLoop { [self] in
+            hasBegun = true
+            goOn()
+        }
+        await wait { [self] in hasEnough }
+    }
+
+    /// Stops the source, acknowledges the messages that the target confirms, and requeues the others.
+    private func settleTakenMessages() async throws(ClientError) {
+        await onLoop { [self] in stopTaking() }
+        try await source.stop(for: self)
+        // Acknowledge the confirmed messages before waiting for the others: messages that are not acknowledged when the
+        // process ends are at both places.
+        await onLoop { [self] in acknowledge(ledger.deliveriesEnded()) }
+        await wait { [self] in ledger.unanswered == 0 || hasWaitedEnough }
+        let heldCount: Int = await onLoop { [self] in
+            acknowledge(ledger.deliveriesEnded())
+            guard ledger.unanswered == 0, ledger.holdsAny else { return 0 }
+            return order.keeps ? received : received - ledger.tally.moved
+        }
+        try await source.end(puttingBack: heldCount, safety)
     }
 
     // MARK: Permissions
@@ -204,7 +214,7 @@ final class MoveRun: @unchecked Sendable {
 
     /// Whether to keep reading from the source. Postponed deliveries pause the reading, except for a limited read-ahead
     /// during a permission check.
-    private var readsOn: Bool {
+    private var shouldKeepReading: Bool {
         guard isCheckingPermissions else { return postponed.isEmpty }
         return postponed.count < MoveOrder.window && readAheadBytes < Self.maxReadAheadBytes
     }
@@ -214,7 +224,7 @@ final class MoveRun: @unchecked Sendable {
     /// Whether the source should give another message now.
     var takesMore: Bool {
         loop.preconditionInEventLoop()
-        return hasBegun && wantsMore && !isFull && readsOn && target.isWritable
+        return hasBegun && wantsMore && !isWindowFull && shouldKeepReading && target.isWritable
     }
 
     /// A snapshot of the run's progress, by which a source decides whether to ask for more messages.
@@ -231,17 +241,17 @@ final class MoveRun: @unchecked Sendable {
         if order.source == .queue {
             safety.add(delivery, whenReturned: router.plan.losses(returning: message, isHeld: order.keeps))
         }
-        let isBackedUp = isFull || !postponed.isEmpty
+        let isBackedUp = isWindowFull || !postponed.isEmpty
         let mustWait = isTaking && isBackedUp
         let isHandled = !mustWait && handle(delivery, message)
         if !isHandled { postponed.append((KeptDelivery(delivery), message)) }
-        steer()
+        pauseOrResumeSource()
     }
 
     /// The target has confirmed or refused a message; with `multiple`, all up to it.
     func answer(_ number: UInt64, multiple: Bool, isConfirm: Bool) {
         loop.preconditionInEventLoop()
-        guard safety.guardsTarget else { return settle(number, multiple: multiple, isConfirm: isConfirm) }
+        guard safety.guardsTarget else { return applyAnswer(number, multiple: multiple, isConfirm: isConfirm) }
         // If the target could drop a message, acknowledge it at the source only once its safety copy is on disk.
         safety.flush { [self] failure in
             soon { [self] in
@@ -249,13 +259,13 @@ final class MoveRun: @unchecked Sendable {
                     ledger.doubtUnanswered()
                     end(because: failure.description)
                 }
-                settle(number, multiple: multiple, isConfirm: isConfirm)
+                applyAnswer(number, multiple: multiple, isConfirm: isConfirm)
                 goOn()
             }
         }
     }
 
-    private func settle(_ number: UInt64, multiple: Bool, isConfirm: Bool) {
+    private func applyAnswer(_ number: UInt64, multiple: Bool, isConfirm: Bool) {
         guard !isFinished else { return }
         heardAt = .now()
         acknowledge(ledger.answer(number, multiple: multiple, isConfirm: isConfirm))
@@ -286,28 +296,28 @@ final class MoveRun: @unchecked Sendable {
     @Sendable func goOn() {
         loop.preconditionInEventLoop()
         guard !isFinished else { return }
-        while !isFull, shortage == nil, !isCheckingPermissions, let (next, message) = postponed.first {
+        while !isWindowFull, shortage == nil, !isCheckingPermissions, let (next, message) = postponed.first {
             next.give { if handle($0, message) { postponed.removeFirst() } }
         }
         source.supply(self)
         safety.flushIfNeeded { [self] failure in soon { [self] in end(because: failure.description) } }
         // A queue that was just found full is measured again at the next tick.
-        if shortage?.reason == nil { measure() }
-        steer()
-        wake()
+        if shortage?.reason == nil { measureTarget() }
+        pauseOrResumeSource()
+        resumeWaiterIfDone()
     }
 
     func end(because reason: String) {
         loop.preconditionInEventLoop()
         problem = problem ?? reason
-        wake()
+        resumeWaiterIfDone()
     }
 
     /// A connection or a channel has ended.
     func fail(_ error: ClientError) {
         loop.preconditionInEventLoop()
         failure = failure ?? error
-        wake()
+        resumeWaiterIfDone()
     }
 
     /// Runs work on the loop, after the loop's current task.
@@ -318,7 +328,7 @@ final class MoveRun: @unchecked Sendable {
         await withCheckedContinuation { continuation in
             soon { [self] in
                 waiter = (isOver, continuation)
-                wake()
+                resumeWaiterIfDone()
             }
         }
     }
@@ -326,7 +336,7 @@ final class MoveRun: @unchecked Sendable {
     // MARK: On the loop
 
     /// Whether the limit for unsettled messages is reached. The limit bounds the duplicates if the process is killed.
-    private var isFull: Bool { ledger.unsettled >= MoveOrder.window }
+    private var isWindowFull: Bool { ledger.unsettled >= MoveOrder.window }
 
     /// Decodes as much of a message as the plan needs.
     private func read(_ message: ClientMessage) -> ReadMessage {
@@ -349,7 +359,7 @@ final class MoveRun: @unchecked Sendable {
     /// Passes a delivery on, or holds it. Returns false if it must wait for a permission, or for room at the target.
     private func handle(_ delivery: ClientChannel.Delivery, _ message: ReadMessage) -> Bool {
         do throws(WireError) {
-            let isSurplus = !isTaking || ledger.taken >= order.count || holdsAll || hasSeenAll
+            let isSurplus = !isTaking || ledger.taken >= order.count || isHoldLimitReached || hasSeenAll
             if isSurplus {
                 hold(delivery, message, nil)
             } else if let reason = try passOn(delivery, message) {
@@ -365,24 +375,32 @@ final class MoveRun: @unchecked Sendable {
             heardAt = .now()
             return true
         }
-        // Stop waiting for room if no consumer can make any, or if the consumers have taken too long.
-        if let reason = shortage.reason, !shortage.mayPass || NIODeadline.now() - heardAt > Self.roomPatience {
-            let mustArrive =
-                order.conversionLeg == .back || !router.plan.losses(returning: message, isHeld: false).isEmpty
-            // The message cannot safely stay, so retry with the room that was left free for other publishers.
-            if mustArrive, publishing?.room.leavesHeadroom == true {
-                publishing?.room.leavesHeadroom = false
-                self.shortage = nil
-                return handle(delivery, message)
-            }
-            end(because: reason)
+        guard let reason = reasonToStopWaiting(for: shortage) else { return false }
+        // If the message cannot safely stay, retry with the room that was left free for other publishers.
+        if mustReachTarget(message), publishing?.room.leavesHeadroom == true {
+            publishing?.room.leavesHeadroom = false
+            self.shortage = nil
+            return handle(delivery, message)
         }
+        end(because: reason)
         return false
+    }
+
+    /// Why the target is full, if no consumer can make room or the consumers have taken too long; otherwise nil.
+    private func reasonToStopWaiting(for shortage: TargetRoom.Shortage) -> String? {
+        guard let reason = shortage.reason else { return nil }
+        let isHopeless = !shortage.mayPass || NIODeadline.now() - heardAt > Self.roomPatience
+        return isHopeless ? reason : nil
+    }
+
+    /// Whether a message cannot safely stay in its source queue.
+    private func mustReachTarget(_ message: ReadMessage) -> Bool {
+        order.conversionLeg == .back || !router.plan.losses(returning: message, isHeld: false).isEmpty
     }
 
     /// Measures the target queue that lacks room. Does nothing while confirms are outstanding, because the queue's
     /// length might not include those messages yet.
-    private func measure() {
+    private func measureTarget() {
         guard wantsMore, !isMeasuring, ledger.unanswered == 0, let request = shortage?.request, let publishing else {
             return
         }
@@ -415,27 +433,43 @@ final class MoveRun: @unchecked Sendable {
             return nil
         }
         let header = delivery.message.header
-        if let publishing, !publishing.isImpersonator, let claimedUser = try ContentHeaderScan(payload: header).userID {
-            let isOwnUser = publishing.user.map { claimedUser.elementsEqual($0.utf8) } ?? false
-            if !isOwnUser { return .foreignUser }
-        }
+        if try hasForbiddenUserID(header) { return .foreignUser }
         let blindCopyBytes = try rewriteProperties(of: header, message, for: placement)
         shortage = publishing?.room.reserve(
             in: placement.limits, propertyBytes: properties.count - blindCopyBytes,
             bodyBytes: order.body?.count ?? delivery.body.count)
         guard shortage == nil else { return nil }
         safety.add(delivery, whenAdded: router.plan.losses(adding: message, at: placement), to: placement.queues)
+        recordForTally(placement)
+        publish(delivery, at: placement)
+        return nil
+    }
+
+    /// Whether the target would refuse a message because its `user-id` names another user.
+    private func hasForbiddenUserID(_ header: UnsafeRawBufferPointer) throws(WireError) -> Bool {
+        guard let publishing, !publishing.isImpersonator,
+            let claimedUser = try ContentHeaderScan(payload: header).userID
+        else { return false }
+        guard let user = publishing.user else { return true }
+        return !claimedUser.elementsEqual(user.utf8)
+    }
+
+    /// Records where a message goes, for the report at the end of the move.
+    private func recordForTally(_ placement: Placement) {
         if order.target == .origin { destinations[placement.queues[0].queue.name.exact, default: 0] += 1 }
         caveats.count(placement, of: order)
         if publishing != nil, !placement.exchange.isEmpty, order.target != .exchange(placement.exchange) {
             keptExchanges.insert(placement.exchange.exact)
         }
+    }
+
+    /// Sends a message to the target, with the rewritten ``properties``.
+    private func publish(_ delivery: ClientChannel.Delivery, at placement: Placement) {
         func put(_ body: UnsafeRawBufferPointer) {
             ledger.publish(delivery.tag, fingerprint: fingerprint(placement.key, properties.bytes, body) ?? 0)
             target.put(placement, properties: properties.bytes, body: body, for: self)
         }
         if let body = order.body { body.withUnsafeBytes(put) } else { put(delivery.body) }
-        return nil
     }
 
     /// Writes the properties to publish into ``properties``. Returns the size of the added `BCC` header, which the
@@ -454,8 +488,11 @@ final class MoveRun: @unchecked Sendable {
         if !keys.isEmpty { added["BCC"] = .array(keys.map(FieldValue.bytes)) }
         properties.reset()
         try ContentHeader.rewriteProperties(of: header, into: &properties, adding: added, change)
-        // The header's name takes 4 bytes. The array and each string in it take 5 bytes for their type and length.
-        return keys.isEmpty ? 0 : keys.reduce(4 + 5) { $0 + 5 + $1.count }
+        guard !keys.isEmpty else { return 0 }
+        // The name is one byte for its length, and "BCC". The array and each key begin with a type and a length.
+        let nameBytes = 4
+        let typeAndLengthBytes = 5
+        return keys.reduce(nameBytes + typeAndLengthBytes) { $0 + typeAndLengthBytes + $1.count }
     }
 
     /// A hash that identifies a message if the broker returns it. Nil unless the target is an exchange, because only an
@@ -479,8 +516,8 @@ final class MoveRun: @unchecked Sendable {
     }
 
     /// Reads the queue only while the target keeps up.
-    private func steer() {
-        let keepsUp = target.isWritable && readsOn
+    private func pauseOrResumeSource() {
+        let keepsUp = target.isWritable && shouldKeepReading
         source.steer(isReading: !isTaking || keepsUp)
     }
 
@@ -488,7 +525,7 @@ final class MoveRun: @unchecked Sendable {
         isTaking = false
         ledger.holdAcknowledgements()
         while let (next, message) = postponed.popFirst() { next.give { hold($0, message, nil) } }
-        steer()
+        pauseOrResumeSource()
         heardAt = .now()
     }
 
@@ -521,7 +558,7 @@ final class MoveRun: @unchecked Sendable {
     private var hasEnough: Bool {
         if hasEnded || ledger.taken >= order.count { return true }
         if source.isExhausted, postponed.isEmpty { return true }
-        return holdsAll || hasSeenAll
+        return isHoldLimitReached || hasSeenAll
     }
 
     /// Whether the move has examined as many messages as the order allows. With a selection, the limit is the number
@@ -533,7 +570,7 @@ final class MoveRun: @unchecked Sendable {
     }
 
     /// Whether the limit for held messages is reached.
-    private var holdsAll: Bool { order.holdsMessages && ledger.tally.held(by: order) >= order.prefetch }
+    private var isHoldLimitReached: Bool { order.holdsMessages && ledger.tally.held(by: order) >= order.prefetch }
 
     private var hasWaitedEnough: Bool {
         if failure != nil { return true }
@@ -543,7 +580,7 @@ final class MoveRun: @unchecked Sendable {
         return isStopped || target.blockedReason == nil
     }
 
-    private func wake() {
+    private func resumeWaiterIfDone() {
         guard let waiter, waiter.isOver() else { return }
         self.waiter = nil
         waiter.continuation.resume()
@@ -556,19 +593,22 @@ final class MoveRun: @unchecked Sendable {
     private func tick() {
         guard !isFinished else { return }
         if !isCheckingPermissions { source.tick(self) }
-        measure()
+        measureTarget()
         let awaitsTarget = ledger.unanswered > 0 || isCheckingPermissions
         if wantsMore, awaitsTarget, hasWaitedEnough {
             end(because: "nothing was confirmed for \(Self.patience.nanoseconds / 1_000_000_000) s")
         }
+        reportProgressIfChanged()
+        resumeWaiterIfDone()
+        loop.scheduleTask(in: Self.reportInterval) { [self] in tick() }
+    }
+
+    private func reportProgressIfChanged() {
         var tally = ledger.tally
         tally.waitsFor = target.blockedReason.map { "the broker is blocking publishers: \($0)" } ?? shortage?.reason
-        if tally != reported {
-            reported = tally
-            report(tally)
-        }
-        wake()
-        loop.scheduleTask(in: Self.reportInterval) { [self] in tick() }
+        guard tally != reported else { return }
+        reported = tally
+        report(tally)
     }
 }
 

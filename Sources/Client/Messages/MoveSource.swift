@@ -147,19 +147,24 @@ final class QueueSource: MoveSource {
         }
         state.value.isAsking = true
         channel.ask(QueueDeclare(queue: order.from.name, passive: true)) { [self] reply in
-            state.value.isAsking = false
-            guard run.takesMore, case .success(.queueDeclareOK(let queue)) = reply else { return }
-            if queue.messageCount == 0 {
-                // The reply may overtake deliveries, so the queue must be empty twice with no delivery in between.
-                let heardAt = run.progress.heardAt
-                let wasEmpty = state.value.emptySince == heardAt
-                state.value.isEmpty = wasEmpty
-                state.value.emptySince = heardAt
-            } else if let reason = reasonToEnd(after: silence, queue, run.progress.tally) {
-                run.end(because: reason)
-            }
-            run.goOn()
+            handleLength(reply, after: silence, for: run)
         }
+    }
+
+    /// Decides from the queue's length whether a silent queue is exhausted, or whether the move must give up.
+    private func handleLength(_ reply: Result<Method, ClientError>, after silence: TimeAmount, for run: MoveRun) {
+        state.value.isAsking = false
+        guard run.takesMore, case .success(.queueDeclareOK(let queue)) = reply else { return }
+        if queue.messageCount == 0 {
+            // The reply may overtake deliveries, so the queue must be empty twice with no delivery in between.
+            let heardAt = run.progress.heardAt
+            let wasEmpty = state.value.emptySince == heardAt
+            state.value.isEmpty = wasEmpty
+            state.value.emptySince = heardAt
+        } else if let reason = reasonToEnd(after: silence, queue, run.progress.tally) {
+            run.end(because: reason)
+        }
+        run.goOn()
     }
 
     /// Why to give up on a queue that has messages but does not deliver them; nil if it is still worth waiting.

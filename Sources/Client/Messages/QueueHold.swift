@@ -28,6 +28,11 @@ final class QueueHold: MessageSource, MessageMoving {
         var closing: Task<Void, Never>?
         /// Ends the hold after ``QueueBehaviour/maxHoldTime``.
         var timer: Task<Void, any Error>?
+
+        func holds(_ message: ReadMessage) -> Bool {
+            guard let tag = message.tag else { return false }
+            return tags.contains(tag)
+        }
     }
 
     /// The number of messages in the first round.
@@ -60,6 +65,17 @@ final class QueueHold: MessageSource, MessageMoving {
         channel = try await connection.openChannel()
         safety = try SafetyCopy(plan)
         let ready = try await channel.count(queue).ready
+        setCallbacks()
+        contents.withLock { $0.status.isHarmedByReturn = plan.isHarmedByReturn }
+        let reading = startReading(readyCount: ready)
+        let timer = startHoldTimer()
+        contents.withLock {
+            $0.reading = reading
+            $0.timer = timer
+        }
+    }
+
+    private func setCallbacks() {
         channel.onLoop { [self] channel in
             channel.onDelivery = { [weak self] in self?.keep($0) }
             channel.onCancel = { [weak self] _ in
@@ -70,25 +86,27 @@ final class QueueHold: MessageSource, MessageMoving {
             }
             channel.onEnd = { [weak self] in self?.fail("\($0)") }
         }
-        contents.withLock { $0.status.isHarmedByReturn = plan.isHarmedByReturn }
-        let reading = Task { [self] in
+    }
+
+    private func startReading(readyCount: Int) -> Task<Void, Never> {
+        Task { [self] in
             do throws(ClientError) {
-                let count = min(plan.order.count, ready, HoldStatus.maxMessages)
+                let count = min(plan.order.count, readyCount, HoldStatus.maxMessages)
                 try await read(count, usesGet: plan.source?.isAutoDelete != false)
             } catch {
                 fail("\(error)")
             }
             contents.withLock { $0.status.isReading = false }
         }
-        let timer = Task { [weak self] in
+    }
+
+    /// Starts the task that puts the messages back before the broker's consumer timeout.
+    private func startHoldTimer() -> Task<Void, any Error> {
+        Task { [weak self] in
             try await Task.sleep(for: QueueBehaviour.maxHoldTime)
             await self?.close()
             let holdTime = Int(QueueBehaviour.maxHoldTime / .milliseconds(1)).asDuration
             self?.fail("the messages were put back after \(holdTime), before the broker's consumer timeout")
-        }
-        contents.withLock {
-            $0.reading = reading
-            $0.timer = timer
         }
     }
 
@@ -134,14 +152,7 @@ final class QueueHold: MessageSource, MessageMoving {
         var isDelivering = true
         while !Task.isCancelled, failure == nil {
             let (ready, consumers) = try await channel.count(queue)
-            let roundSize = contents.withLock { contents in
-                contents.status.waiting = ready
-                // How many more messages of the largest size so far would reach the byte limit.
-                let fittingCount =
-                    (HoldStatus.maxBytes - contents.bytes + contents.largestSize - 1) / contents.largestSize
-                let roundLimit = min(Self.maxRound, max(Self.firstRound, Self.roundGrowth * contents.received))
-                return min(count - contents.received, ready, fittingCount, roundLimit)
-            }
+            let roundSize = nextRoundSize(toward: count, ready: ready)
             guard roundSize > 0, isDelivering else { return }
             let receivedBefore = received
             if usesGet {
@@ -152,6 +163,18 @@ final class QueueHold: MessageSource, MessageMoving {
                 try await consume(roundSize, patience: consumers > 0 ? Self.patience : Duration(QueueSource.maxQuiet))
             }
             isDelivering = received > receivedBefore
+        }
+    }
+
+    /// Records how many messages are `ready`, and returns how many the next round should read.
+    private func nextRoundSize(toward count: Int, ready: Int) -> Int {
+        contents.withLock { contents in
+            contents.status.waiting = ready
+            // How many more messages of the largest size so far would reach the byte limit.
+            let fittingCount =
+                (HoldStatus.maxBytes - contents.bytes + contents.largestSize - 1) / contents.largestSize
+            let roundLimit = min(Self.maxRound, max(Self.firstRound, Self.roundGrowth * contents.received))
+            return min(count - contents.received, ready, fittingCount, roundLimit)
         }
     }
 
@@ -190,7 +213,7 @@ final class QueueHold: MessageSource, MessageMoving {
     ) async throws(EndpointError) -> MoveTally {
         let reading = try contents.withLock { contents throws(EndpointError) in
             guard contents.failure == nil, contents.closing == nil,
-                order.listed.allSatisfy({ $0.tag.map(contents.tags.contains) == true })
+                order.listed.allSatisfy(contents.holds)
             else { throw .notBegun("the move", reason: "the messages are no longer held; read the queue again") }
             contents.runningMoves += 1
             return contents.reading
@@ -202,6 +225,13 @@ final class QueueHold: MessageSource, MessageMoving {
         await reading?.value
         let tally = try await mover.run(.read(order, at: endpoint), at: endpoint, hold: self, to: nil, report: report)
         guard order.remainder > 0, tally.problem == nil, !Task.isCancelled else { return tally }
+        return await moveRemainder(of: order, after: tally, at: endpoint, report: report)
+    }
+
+    private func moveRemainder(
+        of order: MoveOrder, after tally: MoveTally, at endpoint: any Inspecting,
+        report: @escaping @Sendable (MoveTally) -> Void
+    ) async -> MoveTally {
         // Take the remainder directly from the queue. This hold keeps the messages that it has read but not moved
         // unacknowledged, so the broker does not deliver them to the second run.
         var remainderOrder = order

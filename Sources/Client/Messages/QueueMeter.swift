@@ -25,12 +25,7 @@ struct QueueMeter: Sendable {
         var observedCounts: Set<Int> = []
         var haveCountsMatched = false
         while true {
-            var length = try await count(id.name)
-            if request.wantsTotal {
-                length.total = try await endpoint.listedQueue(id, withStatistics: false).messages.map {
-                    max($0, length.ready)
-                }
-            }
+            var length = try await countMessages(for: request)
             let elapsed = ContinuousClock.now - start
             let messageCount = length.total ?? length.ready
             if length.total != nil || !request.wantsTotal {
@@ -38,11 +33,7 @@ struct QueueMeter: Sendable {
                 // Only the statistics report the size in bytes. RabbitMQ collects the size and the message count
                 // separately, and may list messages with a size of 0. So the size is trusted only one interval after
                 // the message count first matched.
-                let statistics = try await endpoint.listedQueue(id, withStatistics: true)
-                let (bytes, statisticsCount) =
-                    request.wantsTotal
-                    ? (statistics.messageBytes, statistics.messages)
-                    : (statistics.messageBytesReady, statistics.messagesReady)
+                let (bytes, statisticsCount) = try await reportedSize(for: request)
                 observedCounts.insert(messageCount)
                 let isLengthChanging = observedCounts.count > 1
                 let mustEstimate = elapsed > (isLengthChanging ? Self.changingPatience : Self.statisticsPatience)
@@ -60,19 +51,39 @@ struct QueueMeter: Sendable {
                     return length
                 }
             }
-            if elapsed > Self.statisticsPatience { throw unknown(id.name, "the broker does not report it") }
+            if elapsed > Self.statisticsPatience { throw unknownLengthError(id.name, "the broker does not report it") }
             try await sleep(Self.interval)
         }
     }
 
+    /// The ready messages of a queue now, and all its messages if the request asks for them.
+    private func countMessages(for request: TargetRoom.Request) async throws(EndpointError) -> TargetRoom.Length {
+        let id = request.queue.id
+        var length = try await count(id.name)
+        if request.wantsTotal {
+            length.total = try await endpoint.listedQueue(id, withStatistics: false).messages.map {
+                max($0, length.ready)
+            }
+        }
+        return length
+    }
+
+    /// The size and the number of the messages that count for a request, according to the broker's statistics.
+    private func reportedSize(for request: TargetRoom.Request) async throws(EndpointError) -> (bytes: Int?, count: Int?)
+    {
+        let statistics = try await endpoint.listedQueue(request.queue.id, withStatistics: true)
+        if request.wantsTotal { return (statistics.messageBytes, statistics.messages) }
+        return (statistics.messageBytesReady, statistics.messagesReady)
+    }
+
     /// The ready messages of a queue now.
     func count(_ queue: String) async throws(EndpointError) -> TargetRoom.Length {
-        if let problem = queue.amqpProblem { throw unknown(queue, problem) }
+        if let problem = queue.amqpProblem { throw unknownLengthError(queue, problem) }
         do throws(ClientError) {
             let (ready, consumers) = try await channel.count(queue)
             return TargetRoom.Length(ready: ready, hasConsumers: consumers > 0)
         } catch {
-            throw unknown(queue, "\(error)")
+            throw unknownLengthError(queue, "\(error)")
         }
     }
 
@@ -85,7 +96,7 @@ struct QueueMeter: Sendable {
         do { try await Task.sleep(for: time) } catch { throw .cancelled }
     }
 
-    private func unknown(_ queue: String, _ reason: String) -> EndpointError {
+    private func unknownLengthError(_ queue: String, _ reason: String) -> EndpointError {
         .notBegun("the move", reason: "\(queue) has a limit, and its length is not known: \(reason)")
     }
 }

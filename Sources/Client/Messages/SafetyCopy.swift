@@ -110,30 +110,57 @@ final class SafetyCopy: Sendable {
         let hazards = Set(contents.withLock { $0.returned }.flatMap(\.whenReturned))
         let countsBefore = hazards.isEmpty ? nil : try await channel.count(queue.name)
         channel.onLoop { if $0.failure == nil { $0.giveBackAll() } }
-        var countsAfter = try await channel.count(queue.name)
+        let countsAfter = try await channel.count(queue.name)
         guard let countsBefore else { return }
         var report = ReturnReport(
             returned: count, readyBefore: countsBefore.ready, time: Int(Date().timeIntervalSince1970))
         if !hazards.allSatisfy({ $0.isSurvived(after: report) }) {
-            // A quorum queue may answer before it has handled the return. The count must also be stable, because a
-            // new message from a publisher could hide a dropped one.
-            let deadline = ContinuousClock.now + Self.patience
-            let expectedReady = countsBefore.ready + count
-            while !report.isCountRestored, .now < deadline {
-                let wasRestored = countsAfter.ready == expectedReady
-                await Self.pause()
-                countsAfter = try await channel.count(queue.name)
-                report.isCountRestored = wasRestored && countsAfter.ready == expectedReady
-            }
+            report.isCountRestored = try await waitForLength(
+                countsBefore.ready + count, on: channel, lastSeen: countsAfter.ready)
         }
         contents.withLock { $0.report = report }
+    }
+
+    /// Waits until the queue has `expectedReady` messages twice in a row, and returns whether it did in time.
+    ///
+    /// A quorum queue may answer before it has handled the return. The count must also be stable, because a new
+    /// message from a publisher could hide a dropped one.
+    private func waitForLength(_ expectedReady: Int, on channel: ClientChannel, lastSeen: Int) async throws(ClientError)
+        -> Bool
+    {
+        let deadline = ContinuousClock.now + Self.patience
+        var previousReady = lastSeen
+        while .now < deadline {
+            await Self.pause()
+            let ready = try await channel.count(queue.name).ready
+            if previousReady == expectedReady, ready == expectedReady { return true }
+            previousReady = ready
+        }
+        return false
     }
 
     /// Removes the messages that are known to have survived from the copy, and returns what is left. `meter` counts the
     /// queues at the target.
     func finish(meter: QueueMeter? = nil) async -> MessagesAtRisk? {
         let consumedWithin = writer == nil ? nil : await waitForConsumers(meter)
-        let (returnedPositions, addedPositions) = contents.withLock { contents in
+        let (returnedPositions, addedPositions) = positionsAtRisk(consumedWithin: consumedWithin)
+        var risk = MessagesAtRisk(
+            count: returnedPositions.count + addedPositions.count, path: nil, wereReturned: !returnedPositions.isEmpty)
+        do throws(MessageFileError) {
+            if let file = try await writer?.finish()?.get() {
+                risk.path = file.path
+                try file.close(keeping: Set(returnedPositions + addedPositions))
+            }
+        } catch {
+            risk.problem = error.description
+        }
+        return risk.count == 0 && risk.problem == nil ? nil : risk
+    }
+
+    /// The positions in the file of the messages that may have been dropped: those that were requeued, and those
+    /// that were added to the target.
+    private func positionsAtRisk(consumedWithin: Duration?) -> (returned: [Int], added: [Int]) {
+        contents.withLock { contents in
             let returnedAtRisk = contents.returned.filter { entry in
                 guard let report = contents.report else { return true }
                 return !entry.whenReturned.allSatisfy { $0.isSurvived(after: report) }
@@ -146,17 +173,6 @@ final class SafetyCopy: Sendable {
             // A user who declined the copy was already warned about the target, and there is nothing new to report.
             return (returnedAtRisk.map(\.position), writer == nil ? [] : addedAtRisk.map(\.value.position))
         }
-        var risk = MessagesAtRisk(
-            count: returnedPositions.count + addedPositions.count, path: nil, wereReturned: !returnedPositions.isEmpty)
-        do throws(MessageFileError) {
-            if let file = try await writer?.finish()?.get() {
-                risk.path = file.path
-                try file.close(keeping: Set(returnedPositions + addedPositions))
-            }
-        } catch {
-            risk.problem = error.description
-        }
-        return risk.count == 0 && risk.problem == nil ? nil : risk
     }
 
     /// Waits for consumers to empty every target queue. Returns the time since this copy was created, or nil if the

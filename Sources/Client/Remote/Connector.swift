@@ -60,20 +60,32 @@ package struct Connector: Sendable {
         let givenURLs = addresses.map { $0.urls[0] }
         // There is nothing to find out if the URLs are complete and the user cannot be asked for a login.
         if ask == nil, areWhole { return (givenURLs, nil) }
-        var login = Login?.none
-        var attempts = 0
-        var initialAnswer: Answer?
+        let (initialAnswer, initialLogin) = try await firstAnswerAskingForMissingPassword()
+        guard let initialAnswer else { return (givenURLs, initialLogin) }
+        let (answer, login) = try await askWhileRejected(initialAnswer, typedLogin: initialLogin)
+        let urls = addresses.map { $0.urls.contains(answer.url) ? answer.url : $0.url(like: answer.url) }
+        return (urls, login)
+    }
+
+    /// Tries the configured login, or asks for one if that has no password. Returns the login if the user typed it.
+    private func firstAnswerAskingForMissingPassword() async throws -> (answer: Answer?, typedLogin: Login?) {
         do {
-            initialAnswer = try await firstAnswer(login)
+            return (try await firstAnswer(nil), nil)
         } catch let missing as PasswordMissing {
             guard let typedLogin = await ask?(missing.user, addresses[0].name) else {
                 throw ask == nil ? missing : EndpointError.unauthorized(addresses[0].name)
             }
-            login = typedLogin
-            attempts = 1
-            initialAnswer = try await firstAnswer(login)
+            return (try await firstAnswer(typedLogin), typedLogin)
         }
-        guard var answer = initialAnswer else { return (givenURLs, login) }
+    }
+
+    /// Asks the user for another login for as long as the broker rejects it, up to ``maxAttempts`` typed logins.
+    private func askWhileRejected(_ initialAnswer: Answer, typedLogin: Login?) async throws -> (
+        answer: Answer, login: Login?
+    ) {
+        var answer = initialAnswer
+        var login = typedLogin
+        var attempts = typedLogin == nil ? 0 : 1
         while let ask, case .unauthorized(let place)? = answer.error {
             guard attempts < Self.maxAttempts else { throw EndpointError.unauthorized(place) }
             let refusedUser = login?.user ?? user
@@ -83,8 +95,7 @@ package struct Connector: Sendable {
             attempts += 1
             answer = try await attempt(answer.url, login)
         }
-        let urls = addresses.map { $0.urls.contains(answer.url) ? answer.url : $0.url(like: answer.url) }
-        return (urls, login)
+        return (answer, login)
     }
 
     private var areWhole: Bool { addresses.allSatisfy(\.isWhole) }

@@ -89,24 +89,8 @@ package struct RemoteTarget: Sendable {
     ///
     /// - Throws: ``Problem``, `ConfigurationError` or `PasswordMissing` if the plan is invalid or incomplete.
     package init(_ plan: Plan) throws {
-        var environment = plan.environment
-        if let user = plan.context?.user { environment[Credentials.userVariable] = user }
-        if let password = plan.password { environment[Credentials.passwordVariable] = password }
-        let token = plan.context?.token.map { Self.token(from: $0, first: plan.firstToken) }
         let metrics = try Problem.reading(plan.metricsName) { try MetricsAddresses(plan.metricsURLs) }
-        let places = try plan.urls.map { text -> AMQPAddresses.Management in
-            let url = try EndpointURL(text)
-            if url.hasPassword {
-                plan.warn?(
-                    "the password in the URL of \(url.address) shows in process lists; "
-                        + "set \(Credentials.passwordVariable) instead")
-            }
-            let credentials = try token.map(Credentials.init) ?? Self.credentials(plan.login, url, environment)
-            let endpoint = try RemoteEndpoint(
-                url, credentials: credentials, metrics: metrics, allowInsecure: plan.allowsInsecure, tls: plan.tls,
-                proxies: plan.proxies, obstacle: { [tunnel = plan.tunnel] in tunnel?.obstacle() })
-            return (endpoint, url, credentials)
-        }
+        let places = try Self.makeEndpoints(for: plan, metrics: metrics)
         guard let first = places.first else { throw ConfigurationError.notAnAddress }
         endpoints = places.map(\.endpoint)
         context = plan.context
@@ -120,6 +104,27 @@ package struct RemoteTarget: Sendable {
             try AMQPAddresses(
                 plan.amqpURLs, beside: places, allowsInsecure: plan.allowsInsecure, tls: plan.tls, proxies: plan.proxies
             )
+        }
+    }
+
+    /// Creates an endpoint for each of the plan's URLs, and returns it with its parsed URL and its login.
+    private static func makeEndpoints(for plan: Plan, metrics: MetricsAddresses) throws -> [AMQPAddresses.Management] {
+        var environment = plan.environment
+        if let user = plan.context?.user { environment[Credentials.userVariable] = user }
+        if let password = plan.password { environment[Credentials.passwordVariable] = password }
+        let token = plan.context?.token.map { Self.token(from: $0, first: plan.firstToken) }
+        return try plan.urls.map { text -> AMQPAddresses.Management in
+            let url = try EndpointURL(text)
+            if url.hasPassword {
+                plan.warn?(
+                    "the password in the URL of \(url.address) shows in process lists; "
+                        + "set \(Credentials.passwordVariable) instead")
+            }
+            let credentials = try token.map(Credentials.init) ?? Self.credentials(plan.login, url, environment)
+            let endpoint = try RemoteEndpoint(
+                url, credentials: credentials, metrics: metrics, allowInsecure: plan.allowsInsecure, tls: plan.tls,
+                proxies: plan.proxies, obstacle: { [tunnel = plan.tunnel] in tunnel?.obstacle() })
+            return (endpoint, url, credentials)
         }
     }
 

@@ -61,25 +61,33 @@ extension MetricsAddresses {
     func targets(_ overview: Overview, from management: EndpointURL) -> [Target] {
         guard named.isEmpty else { return named.map { Target(node: nil, urls: [$0]) } }
         return overview.listeningNodes.prefix(Self.maxNodes).compactMap { node in
-            let schemes = management.isEncrypted ? ["https", "http"] : ["http", "https"]
-            var urls: [EndpointURL] = []
-            for scheme in schemes {
-                for listener in overview.listeners where listener.node == node {
-                    guard listener.protocol == "\(scheme)/prometheus", let port = listener.port else { continue }
-                    // Try the management API's host first for the node that sent the overview. Try it last for other
-                    // nodes, where it works only if they run on the same machine.
-                    let listenerHosts = listener.hosts(seenFrom: management)
-                    let hosts =
-                        node == overview.node ? [management.host] + listenerHosts : listenerHosts + [management.host]
-                    // The broker supplies the host, so skip one that would add a login or a path to the URL.
-                    for url in hosts.compactMap({ try? EndpointURL("\(scheme)://\($0):\(port)") })
-                    where url.user == nil && url.path.isEmpty && !urls.contains(url) {
-                        urls.append(url)
-                    }
-                }
-            }
+            let urls = Self.candidateURLs(of: node, in: overview, from: management)
             return urls.isEmpty ? nil : Target(node: node, urls: Array(urls.prefix(Self.maxURLsPerNode)))
         }
+    }
+
+    /// The URLs at which a node's Prometheus listeners may be reached, the most likely first.
+    private static func candidateURLs(of node: String, in overview: Overview, from management: EndpointURL)
+        -> [EndpointURL]
+    {
+        let schemes = management.isEncrypted ? ["https", "http"] : ["http", "https"]
+        var urls: [EndpointURL] = []
+        for scheme in schemes {
+            for listener in overview.listeners where listener.node == node {
+                guard listener.protocol == "\(scheme)/prometheus", let port = listener.port else { continue }
+                // Try the management API's host first for the node that sent the overview. Try it last for other
+                // nodes, where it works only if they run on the same machine.
+                let listenerHosts = listener.hosts(seenFrom: management)
+                let hosts =
+                    node == overview.node ? [management.host] + listenerHosts : listenerHosts + [management.host]
+                // The broker supplies the host, so skip one that would add a login or a path to the URL.
+                for url in hosts.compactMap({ try? EndpointURL("\(scheme)://\($0):\(port)") })
+                where url.user == nil && url.path.isEmpty && !urls.contains(url) {
+                    urls.append(url)
+                }
+            }
+        }
+        return urls
     }
 }
 

@@ -62,14 +62,14 @@ struct MetricsReader {
             if unfinishedLine.isEmpty {
                 read(line: rest.before(end))
             } else {
-                keep(rest.before(end))
+                appendToUnfinishedLine(rest.before(end))
                 let line = unfinishedLine
                 unfinishedLine = []
                 line.withUnsafeBytes { read(line: $0) }
             }
             rest = rest.from(end + 1)
         }
-        keep(rest)
+        appendToUnfinishedLine(rest)
     }
 
     /// Ends the reply and returns its queues. `name` is recorded as the node of each queue that this node leads.
@@ -87,7 +87,7 @@ struct MetricsReader {
         return entries
     }
 
-    private mutating func keep(_ bytes: Bytes) {
+    private mutating func appendToUnfinishedLine(_ bytes: Bytes) {
         // Keep one byte more than the limit, so that a line that is too long is still recognised as such.
         unfinishedLine += bytes.prefix(Self.maxLineLength + 1 - unfinishedLine.count)
     }
@@ -111,12 +111,8 @@ struct MetricsReader {
             ?? line.after("rabbitmq_detailed_raft_term_total{"),
             let labels = Labels(text)
         {
-            // RabbitMQ 3.13.7 calls the metric `raft_term_total`. Skip the metadata store's line, which names no queue.
-            guard let vhost = labels.vhost?.text, let queue = labels.queue?.text,
-                vhosts?.contains(vhost.exact) != false,
-                terms.count < QueueCounts.maxSize
-            else { return }
-            terms[QueueID(vhost: vhost, name: queue)] = labels.count
+            // RabbitMQ 3.13.7 calls the metric `raft_term_total`.
+            recordTerm(labels)
         } else if let labels = line.after("rabbitmq_detailed_raft_current_file_size{") {
             logSize = Labels(labels)?.countOfQuorumQueues ?? logSize
         } else if let labels = line.after("rabbitmq_detailed_raft_max_file_size{") {
@@ -124,6 +120,19 @@ struct MetricsReader {
         } else if let labels = line.after("rabbitmq_identity_info{") {
             node = Labels(labels)?.node?.text
         }
+    }
+
+    private mutating func recordTerm(_ labels: Labels) {
+        // Skip the metadata store's line, which names no queue.
+        guard let vhost = labels.vhost?.text, let queue = labels.queue?.text, isAllowed(vhost: vhost),
+            terms.count < QueueCounts.maxSize
+        else { return }
+        terms[QueueID(vhost: vhost, name: queue)] = labels.count
+    }
+
+    private func isAllowed(vhost: String) -> Bool {
+        guard let vhosts else { return true }
+        return vhosts.contains(vhost.exact)
     }
 
     private static func metric(_ text: Bytes) -> (Metric, labels: Bytes)? {
@@ -161,7 +170,7 @@ struct MetricsReader {
             entries[entryIndex].settled = (entries[entryIndex].settled ?? 0) &+ (metric == .delivered ? 0 : count)
         case .info:
             entries[entryIndex].type = labels.type.map(Self.type)
-            if labels.membership?.equals("leader") == false { followerIndices.append(entryIndex) }
+            if let membership = labels.membership, !membership.equals("leader") { followerIndices.append(entryIndex) }
         }
     }
 
@@ -169,27 +178,33 @@ struct MetricsReader {
     private mutating func findOrAddEntry(_ vhost: Value, _ queue: Value) -> Int? {
         if !vhost.equals(lastVhost.name) {
             let name = vhost.text
-            lastVhost = (name, vhosts?.contains(name.exact) != false)
+            lastVhost = (name, isAllowed(vhost: name))
         }
         guard lastVhost.isAllowed else { return nil }
         let isExpectedQueue =
             expectedIndex < entries.count && queue.equals(entries[expectedIndex].id.name)
             && entries[expectedIndex].id.vhost.exact == lastVhost.name.exact
         if !isExpectedQueue {
-            let id = QueueID(vhost: lastVhost.name, name: queue.text)
-            if let knownIndex = entryIndices[id] {
-                expectedIndex = knownIndex
-            } else if entries.count < QueueCounts.maxSize {
-                expectedIndex = entries.count
-                entryIndices[id] = expectedIndex
-                entries.append(QueueCounts.Entry(id))
-            } else {
-                problem = "it reports more than \(QueueCounts.maxSize) queues"
+            guard let index = indexOfEntry(addingIfNew: QueueID(vhost: lastVhost.name, name: queue.text)) else {
                 return nil
             }
+            expectedIndex = index
         }
         let index = expectedIndex
         expectedIndex += 1
+        return index
+    }
+
+    /// Looks a queue up by its ID. Returns nil if it is new and there is no room for more queues.
+    private mutating func indexOfEntry(addingIfNew id: QueueID) -> Int? {
+        if let knownIndex = entryIndices[id] { return knownIndex }
+        guard entries.count < QueueCounts.maxSize else {
+            problem = "it reports more than \(QueueCounts.maxSize) queues"
+            return nil
+        }
+        let index = entries.count
+        entryIndices[id] = index
+        entries.append(QueueCounts.Entry(id))
         return index
     }
 

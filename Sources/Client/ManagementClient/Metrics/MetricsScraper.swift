@@ -80,7 +80,7 @@ final class MetricsScraper: Sendable {
                     : "enable the plugin rabbitmq_prometheus")
         }
         let nodes = overview.listeningNodes
-        let results = await ask(targets, .counts, overview, vhosts: vhosts, only: vhost)
+        let results = await scrape(targets, .counts, overview, vhosts: vhosts, only: vhost)
         var readings: [NodeMetrics] = []
         var missing: [QueueCounts.Missing] = []
         for (target, result) in zip(targets, results) {
@@ -91,7 +91,7 @@ final class MetricsScraper: Sendable {
             }
         }
         guard !readings.isEmpty else { throw Failure(reason: missing[0].reason) }
-        return QueueCounts(readings, missing: nodes.isEmpty ? missing : absent(of: nodes, readings, missing))
+        return QueueCounts(readings, missing: nodes.isEmpty ? missing : missingNodes(of: nodes, readings, missing))
     }
 
     /// Reads the metrics of the given nodes. An address that the user configured is also queried, unless an earlier
@@ -104,8 +104,11 @@ final class MetricsScraper: Sendable {
             guard let node = target.node ?? knownNodes[target] else { return true }
             return nodes.contains(node)
         }
-        let results = await ask(targets, family, overview, vhosts: vhosts, only: nil)
-        return results.compactMap { try? $0.get() }.filter { $0.node.map(nodes.contains) == true }
+        let results = await scrape(targets, family, overview, vhosts: vhosts, only: nil)
+        return results.compactMap { try? $0.get() }.filter { reading in
+            guard let node = reading.node else { return false }
+            return nodes.contains(node)
+        }
     }
 
     /// The quorum queues in all vhosts, according to the first node that reports any. This works without an overview.
@@ -125,25 +128,25 @@ final class MetricsScraper: Sendable {
     }
 
     /// Queries all targets concurrently. The results are in the order of the targets.
-    private func ask(
+    private func scrape(
         _ targets: [MetricsAddresses.Target], _ family: MetricsReader.Family, _ overview: Overview,
         vhosts: Set<ExactName>, only vhost: String?
     ) async -> [Result<NodeMetrics, Failure>] {
         let isRabbitMQ310 = overview.warrenVersion == nil && overview.rabbitmqVersion?.hasPrefix("3.10.") == true
         let reader = MetricsReader(family, vhosts: vhosts, hasEscapes: !isRabbitMQ310)
         let nodes = overview.listeningNodes
-        return await withTaskGroup(of: (Int, Result<NodeMetrics, Failure>).self) { group in
+        return await withTaskGroup(of: (index: Int, result: Result<NodeMetrics, Failure>).self) { group in
             for (index, target) in targets.enumerated() {
-                group.addTask { (index, await self.ask(target, among: nodes, with: reader, only: vhost)) }
+                group.addTask { (index, await self.scrape(target, among: nodes, with: reader, only: vhost)) }
             }
             let indexedResults = await group.reduce(into: []) { $0.append($1) }
-            return indexedResults.sorted { $0.0 < $1.0 }.map(\.1)
+            return indexedResults.sorted { $0.index < $1.index }.map(\.result)
         }
     }
 
     /// The nodes that have not answered, each with a reason. If no failure names the node, the reason is taken from the
     /// first configured address that failed, if any.
-    private func absent(
+    private func missingNodes(
         of nodes: [String], _ readings: [NodeMetrics], _ failures: [QueueCounts.Missing]
     ) -> [QueueCounts.Missing] {
         let fallbackReason =
@@ -154,7 +157,7 @@ final class MetricsScraper: Sendable {
         }
     }
 
-    private func ask(
+    private func scrape(
         _ target: MetricsAddresses.Target, among nodes: [String], with reader: MetricsReader, only vhost: String?
     ) async -> Result<NodeMetrics, Failure> {
         let transports: [Result<HTTPTransport, Failure>]
@@ -169,11 +172,7 @@ final class MetricsScraper: Sendable {
             do throws(Failure) {
                 let transport = try candidate.get()
                 let reading = try await Self.read(transport, with: reader, only: vhost)
-                // A load balancer, a tunnel or a guessed host may lead to another node, or to another broker.
-                let expectedNodes = target.node.map { [$0] } ?? nodes
-                guard expectedNodes.isEmpty || expectedNodes.contains(where: { $0 == reading.node }) else {
-                    throw Failure(reason: "\(transport.address) belongs to \(reading.node ?? "another broker")")
-                }
+                try Self.check(reading, from: transport, isOfOneOf: target.node.map { [$0] } ?? nodes)
                 links.withLock { $0[target] = .open(transport) }
                 nodesByTarget.withLock { $0[target] = reading.node }
                 return .success(reading)
@@ -185,6 +184,16 @@ final class MetricsScraper: Sendable {
         let wasSlow = .now - startedAt > Self.quickFailure
         links.withLock { $0[target] = wasSlow ? .silent(failure, since: .now) : nil }
         return .failure(failure)
+    }
+
+    /// Throws if the reading is from an unexpected node. A load balancer, a tunnel or a guessed host may lead to
+    /// another node, or to another broker.
+    private static func check(_ reading: NodeMetrics, from transport: HTTPTransport, isOfOneOf expectedNodes: [String])
+        throws(Failure)
+    {
+        guard expectedNodes.isEmpty || expectedNodes.contains(where: { $0 == reading.node }) else {
+            throw Failure(reason: "\(transport.address) belongs to \(reading.node ?? "another broker")")
+        }
     }
 
     /// The metrics use the same proxy as the management API, even if their scheme is different.
@@ -243,14 +252,7 @@ extension QueueCounts {
             var indexByID = Dictionary(uniqueKeysWithValues: entries.enumerated().lazy.map { ($1.id, $0) })
             for entry in readings.dropFirst().lazy.flatMap(\.entries) {
                 if let index = indexByID[entry.id] {
-                    // Keep the entry with the higher weight, and add the other entry's delivery counters to it, because
-                    // each node counts only the deliveries to its own clients.
-                    var lighterEntry = entry
-                    if entry.weight > entries[index].weight { swap(&entries[index], &lighterEntry) }
-                    if let delivered = lighterEntry.delivered {
-                        entries[index].delivered = (entries[index].delivered ?? 0) &+ delivered
-                        entries[index].settled = (entries[index].settled ?? 0) &+ (lighterEntry.settled ?? 0)
-                    }
+                    entries[index].merge(entry)
                 } else {
                     indexByID[entry.id] = entries.count
                     entries.append(entry)
@@ -267,6 +269,16 @@ extension QueueCounts {
 }
 
 extension QueueCounts.Entry {
+    /// Merges another node's entry for the same queue. The entry with the higher weight is kept, and gets the other's
+    /// delivery counters added, because each node counts only the deliveries to its own clients.
+    fileprivate mutating func merge(_ other: Self) {
+        var lighterEntry = other
+        if other.weight > weight { swap(&self, &lighterEntry) }
+        guard let otherDelivered = lighterEntry.delivered else { return }
+        delivered = (delivered ?? 0) &+ otherDelivered
+        settled = (settled ?? 0) &+ (lighterEntry.settled ?? 0)
+    }
+
     /// Ranks the entries of nodes that report the same queue; the highest wins. A leader ranks above a follower.
     /// RabbitMQ 3 does not say which node leads, so there the larger message count wins, to avoid understating what a
     /// purge would delete.

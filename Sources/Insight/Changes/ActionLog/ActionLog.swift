@@ -26,12 +26,25 @@ package struct ActionLog: Sendable {
     package func claimInterruptedMoves() throws -> [ActionRecord] {
         let path = file.path(percentEncoded: false)
         guard FileManager.default.fileExists(atPath: path) else { return [] }
+        let unfinishedMoves = Self.unfinishedMoves(in: try readNewestLines())
+        // This process has not started a move yet, so a move with its process id belongs to an earlier process. That is
+        // common in a container, where the id is always the same.
+        let interruptedMoves = unfinishedMoves.filter { $0.process == getpid() || Self.hasEnded($0.process) }
+        for record in interruptedMoves { try append(record.interrupted(at: Date())) }
+        return interruptedMoves
+    }
+
+    /// Reads only the newest lines, because a move that began before them was reported earlier.
+    private func readNewestLines() throws -> Data {
         let handle = try FileHandle(forReadingFrom: file)
         defer { try? handle.close() }
-        // Read only the newest lines: a move that began before them was reported earlier.
         let size = try handle.seekToEnd()
         try handle.seek(toOffset: size - min(size, Self.readBytes))
-        let text = try handle.readToEnd() ?? Data()
+        return try handle.readToEnd() ?? Data()
+    }
+
+    /// The moves whose start is in the log's text, but whose end is not.
+    private static func unfinishedMoves(in text: Data) -> [ActionRecord] {
         var unfinishedMoves: [ActionRecord] = []
         for line in text.split(separator: UInt8(ascii: "\n")) {
             // Skip lines that do not decode: the first may be truncated, and other versions of Warren write other
@@ -40,11 +53,7 @@ package struct ActionLog: Sendable {
             unfinishedMoves.removeAll { $0.process == record.process }
             if record.outcome == .requested { unfinishedMoves.append(record) }
         }
-        // This process has not started a move yet, so a move with its process id belongs to an earlier process. That is
-        // common in a container, where the id is always the same.
-        let interruptedMoves = unfinishedMoves.filter { $0.process == getpid() || Self.hasEnded($0.process) }
-        for record in interruptedMoves { try append(record.interrupted(at: Date())) }
-        return interruptedMoves
+        return unfinishedMoves
     }
 
     /// Signal 0 only checks whether a process exists.

@@ -133,12 +133,15 @@ extension BrokerDefinitions {
             Definition.of(exchange: $0, in: vhost ?? $0.vhost)
         }
         allItems += (queues ?? []).filter { !$0.isReserved }.map { Definition.of(queue: $0, in: vhost ?? $0.vhost) }
-        let importableBindings = (bindings ?? []).filter { binding in
-            let leadsToReservedQueue = binding.destinationType == .queue && binding.destination.hasPrefix("amq.")
-            return !binding.source.isEmpty && !leadsToReservedQueue
-        }
+        let importableBindings = (bindings ?? []).filter(Self.isImportable)
         allItems += importableBindings.map { Definition.of($0, in: vhost ?? $0.vhost) }
         return Dictionary(allItems.map { ($0.id, $0) }, uniquingKeysWith: { _, last in last })
+    }
+
+    /// Whether an import can create a binding. It cannot bind to the default exchange or to a reserved queue.
+    private static func isImportable(_ binding: Binding) -> Bool {
+        let leadsToReservedQueue = binding.destinationType == .queue && binding.destination.hasPrefix("amq.")
+        return !binding.source.isEmpty && !leadsToReservedQueue
     }
 
     /// Marks a user's hash as MD5 if the export is from before RabbitMQ 3.6, which had only that algorithm and did not
@@ -164,7 +167,7 @@ extension Definition {
     /// does not erase its settings.
     fileprivate static func of(_ vhost: VhostMetadata) -> [Definition] {
         let settings: [(String, JSONValue?)] = [
-            (description, vhost.description.isEmpty ? nil : .string(vhost.description)), (tags, words(vhost.tags)),
+            (description, vhost.description.isEmpty ? nil : .string(vhost.description)), (tags, tagList(vhost.tags)),
             (
                 defaultQueueType,
                 vhost.defaultQueueType == "classic" ? nil : vhost.defaultQueueType.map(JSONValue.string)
@@ -180,7 +183,7 @@ extension Definition {
     /// differs on every broker.
     fileprivate static func of(_ user: UserInfo) -> [Definition] {
         let hasPassword = user.password != nil || !user.passwordHash.isEmpty
-        let fields = ["tags": words(user.tags), "login": hasPassword ? "with a password" : "without a password"]
+        let fields = ["tags": tagList(user.tags), "login": hasPassword ? "with a password" : "without a password"]
         // A negative value means that there is no limit.
         let limits = user.limits.sorted { $0.key < $1.key }.filter { $0.value >= 0 }
         let limitItems = limits.map { name, value in
@@ -288,7 +291,7 @@ extension Definition {
     }
 
     /// The tags, sorted and without duplicates; nil if there are none.
-    private static func words(_ tags: [String]) -> JSONValue? {
+    private static func tagList(_ tags: [String]) -> JSONValue? {
         tags.isEmpty ? nil : .string(Set(tags).sorted().joined(separator: " "))
     }
 }

@@ -56,47 +56,13 @@ extension DefinitionsComparison {
     package func send(to endpoint: any Inspecting) async throws(EndpointError) {
         let endpoint = try endpoint.configuring
         let sentDifferences = differences.filter(\.isSent)
-        var earlySettings = vhosts(sentDifferences.map(\.item)).map(Setting.vhost)
-        var lateSettings = [Setting]()
-        var mainImport = BrokerDefinitions()
-        var policiesByPriority = [Int: BrokerDefinitions]()
-        var operatorPolicies = [PolicyInfo]()
-        var parameterImport = BrokerDefinitions()
-        for difference in sentDifferences {
-            switch difference.item.content {
-            case .setting(.vhost): break
-            case .setting(.user(let user)) where user.name.exact != broker.user?.name.exact:
-                earlySettings.append(.user(user))
-            case .setting(.permission(let permission)): mainImport.permissions.add(permission)
-            case .setting(.topicPermission(let permission)): mainImport.topicPermissions.add(permission)
-            case .setting(.globalParameter(let parameter)): mainImport.globalParameters.add(parameter)
-            case .setting(.operatorPolicy(let policy)): operatorPolicies.append(policy)
-            // Set limits last, so that they cannot make the broker refuse the queues of this import.
-            case .setting(let setting): lateSettings.append(setting)
-            case .parameter(let parameter): parameterImport.parameters.add(parameter)
-            case .policy(let policy):
-                policiesByPriority[policy.priority ?? 0, default: BrokerDefinitions()].policies.add(policy)
-            case .exchange(let exchange): mainImport.exchanges.add(exchange)
-            case .queue(let queue): mainImport.queues.add(queue)
-            case .binding(let binding): mainImport.bindings.add(binding)
-            }
-        }
-        try await endpoint.set(earlySettings)
-        // Send policies in order of descending priority. Otherwise a limit in a lower-priority policy would briefly
-        // apply to queues that it is not meant for.
-        let policyImports = policiesByPriority.sorted { $0.key > $1.key }.map(\.value)
-        for part in [mainImport] + policyImports where part != BrokerDefinitions() {
-            try await endpoint.add(part, vhost: nil)
-        }
-        try await endpoint.set(operatorPolicies.sorted { $0.priority > $1.priority }.map(Setting.operatorPolicy))
-        if parameterImport.parameters != nil { try await endpoint.add(parameterImport, vhost: nil) }
-        // Change the current user last, because the broker may refuse every request after that.
-        try await endpoint.set(
-            lateSettings.filter { $0.id.kind != .user } + lateSettings.filter { $0.id.kind == .user })
+        var batches = ImportBatches(earlySettings: changedVhosts(among: sentDifferences.map(\.item)).map(Setting.vhost))
+        for difference in sentDifferences { batches.add(difference.item.content, currentUser: broker.user?.name) }
+        try await batches.send(to: endpoint)
     }
 
     /// The vhosts that are new or have a changed setting, each including its unchanged settings.
-    private func vhosts(_ sentItems: [Definition]) -> [VhostMetadata] {
+    private func changedVhosts(among sentItems: [Definition]) -> [VhostMetadata] {
         var vhosts: [ExactName: VhostMetadata] = [:]
         for item in sentItems {
             guard case .setting(.vhost(let source)) = item.content else { continue }
@@ -114,6 +80,51 @@ extension DefinitionsComparison {
             vhosts[source.name.exact] = vhost
         }
         return vhosts.values.sorted { $0.name < $1.name }
+    }
+}
+
+/// The items of an import, grouped by the request that sends them.
+private struct ImportBatches {
+    var earlySettings: [Setting]
+    var lateSettings = [Setting]()
+    var mainImport = BrokerDefinitions()
+    var policiesByPriority = [Int: BrokerDefinitions]()
+    var operatorPolicies = [PolicyInfo]()
+    var parameterImport = BrokerDefinitions()
+
+    mutating func add(_ content: Definition.Content, currentUser: String?) {
+        switch content {
+        case .setting(.vhost): break
+        case .setting(.user(let user)) where user.name.exact != currentUser.exact:
+            earlySettings.append(.user(user))
+        case .setting(.permission(let permission)): mainImport.permissions.add(permission)
+        case .setting(.topicPermission(let permission)): mainImport.topicPermissions.add(permission)
+        case .setting(.globalParameter(let parameter)): mainImport.globalParameters.add(parameter)
+        case .setting(.operatorPolicy(let policy)): operatorPolicies.append(policy)
+        // Set limits last, so that they cannot make the broker refuse the queues of this import.
+        case .setting(let setting): lateSettings.append(setting)
+        case .parameter(let parameter): parameterImport.parameters.add(parameter)
+        case .policy(let policy):
+            policiesByPriority[policy.priority ?? 0, default: BrokerDefinitions()].policies.add(policy)
+        case .exchange(let exchange): mainImport.exchanges.add(exchange)
+        case .queue(let queue): mainImport.queues.add(queue)
+        case .binding(let binding): mainImport.bindings.add(binding)
+        }
+    }
+
+    func send(to endpoint: any Inspecting & Configuring) async throws(EndpointError) {
+        try await endpoint.set(earlySettings)
+        // Send policies in order of descending priority. Otherwise a limit in a lower-priority policy would briefly
+        // apply to queues that it is not meant for.
+        let policyImports = policiesByPriority.sorted { $0.key > $1.key }.map(\.value)
+        for part in [mainImport] + policyImports where part != BrokerDefinitions() {
+            try await endpoint.add(part, vhost: nil)
+        }
+        try await endpoint.set(operatorPolicies.sorted { $0.priority > $1.priority }.map(Setting.operatorPolicy))
+        if parameterImport.parameters != nil { try await endpoint.add(parameterImport, vhost: nil) }
+        // Change the current user last, because the broker may refuse every request after that.
+        try await endpoint.set(
+            lateSettings.filter { $0.id.kind != .user } + lateSettings.filter { $0.id.kind == .user })
     }
 }
 

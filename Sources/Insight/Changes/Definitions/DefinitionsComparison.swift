@@ -44,6 +44,25 @@ package struct DefinitionsComparison: Hashable, Sendable {
 
     package init(_ request: Request, _ here: DefinitionsSource, broker: EndpointCapabilities) throws(EndpointError) {
         let source = request.source.definitions
+        try Self.checkVhostsAreKnown(in: request)
+        self.request = request
+        self.broker = broker
+        present = here.definitions.items()
+        unexportedUsers = (here.unexportedUsers + request.source.unexportedUsers).distinctNames
+        let sourceItems = source.items(in: source.areOfOneVhost ? request.vhost : nil)
+        let comparableBrokerIDs = present.keys.filter { source.has($0.kind) }
+        let allIDs = Set(sourceItems.keys).union(comparableBrokerIDs)
+        let ids = allIDs.filter { request.vhost == nil || $0.vhost.exact == request.vhost.exact }.sorted()
+        if let vhost = request.vhost, ids.allSatisfy({ sourceItems[$0] == nil }) {
+            throw .notBegun("the comparison", reason: "\(request.source.name) has nothing in vhost '\(vhost)'")
+        }
+        compareItems(ids, with: sourceItems)
+        differences.sort { ($0.verdict.label.rank, $0.item.id) < ($1.verdict.label.rank, $1.item.id) }
+    }
+
+    /// Throws unless it is clear to which vhost each item of the source belongs.
+    private static func checkVhostsAreKnown(in request: Request) throws(EndpointError) {
+        let source = request.source.definitions
         if source.areOfOneVhost, source.vhostsOfItems.contains(where: { $0 != nil }) {
             throw .notBegun(
                 "the comparison", reason: "some items in \(request.source.name) have no vhost; add one to each")
@@ -52,23 +71,15 @@ package struct DefinitionsComparison: Hashable, Sendable {
             throw .notBegun(
                 "the comparison", reason: "\(request.source.name) lists no vhosts; choose the vhost to compare")
         }
-        self.request = request
-        self.broker = broker
-        present = here.definitions.items()
-        let skippedUsers = (here.unexportedUsers + request.source.unexportedUsers).distinctNames
-        unexportedUsers = skippedUsers
-        let sourceItems = source.items(in: source.areOfOneVhost ? request.vhost : nil)
-        let comparableBrokerIDs = present.keys.filter { source.has($0.kind) }
-        let allIDs = Set(sourceItems.keys).union(comparableBrokerIDs)
-        let ids = allIDs.filter { request.vhost == nil || $0.vhost.exact == request.vhost.exact }.sorted()
-        if let vhost = request.vhost, ids.allSatisfy({ sourceItems[$0] == nil }) {
-            throw .notBegun("the comparison", reason: "\(request.source.name) has nothing in vhost '\(vhost)'")
-        }
+    }
+
+    /// Compares the broker's items with the source's, and records each as equal or as a difference.
+    private mutating func compareItems(_ ids: [Definition.ID], with sourceItems: [Definition.ID: Definition]) {
         // In the order of the IDs, each item comes after those that it depends on.
         var sentItems: [Definition.ID: Definition] = [:]
         for id in ids {
             let user = (sourceItems[id] ?? present[id])?.user
-            if let user, skippedUsers.contains(name: user) { continue }
+            if let user, unexportedUsers.contains(name: user) { continue }
             var old = present[id]
             var new = sourceItems[id]
             adjust(&old, &new, sentItems)
@@ -82,7 +93,6 @@ package struct DefinitionsComparison: Hashable, Sendable {
             if difference.isSent { sentItems[id] = new }
             differences.append(difference)
         }
-        differences.sort { ($0.verdict.label.rank, $0.item.id) < ($1.verdict.label.rank, $1.item.id) }
     }
 
     /// Adjusts the source's item `new` to what an import would really send, where that depends on the broker's state: a
@@ -105,20 +115,31 @@ package struct DefinitionsComparison: Hashable, Sendable {
                 new?.fields["hash"] = "the source's"
             }
         case (_, .queue(var queue)?):
-            let setting = Definition.ID(.vhostSetting, queue.vhost, Definition.defaultQueueType)
-            let defaultType = (sent[setting] ?? present[setting])?.fields["value"]?.stringValue ?? "classic"
+            let defaultType = defaultQueueType(in: queue.vhost, sent)
             let isClassic = old?.fields["type"] == "classic" || !queue.durable || queue.autoDelete
             let type = queue.queueType ?? (isClassic ? "classic" : defaultType)
-            // Omit x-queue-type=classic where classic is the default. RabbitMQ 4 adds that argument by itself, but on
-            // 3.10 it would make a client fail that declares the queue without it.
-            if type != "classic" || defaultType != "classic" {
-                queue.arguments["x-queue-type"] = .string(type)
-            } else if queue.type != nil {
-                queue.arguments["x-queue-type"] = nil
-            }
+            Self.setTypeArgument(of: &queue, to: type, defaultType: defaultType)
             new?.fields["type"] = .string(type)
             new?.content = .queue(queue)
         default: break
+        }
+    }
+
+    /// The default queue type that a vhost has once the `sent` items are imported.
+    private func defaultQueueType(in vhost: String?, _ sent: [Definition.ID: Definition]) -> String {
+        let setting = Definition.ID(.vhostSetting, vhost, Definition.defaultQueueType)
+        return (sent[setting] ?? present[setting])?.fields["value"]?.stringValue ?? "classic"
+    }
+
+    /// Sets `x-queue-type`, but omits "classic" where that is the default. RabbitMQ 4 adds that argument by itself,
+    /// but on 3.10 it would make a client fail that declares the queue without it.
+    private static func setTypeArgument(
+        of queue: inout BrokerDefinitions.Declaration, to type: String, defaultType: String
+    ) {
+        if type != "classic" || defaultType != "classic" {
+            queue.arguments["x-queue-type"] = .string(type)
+        } else if queue.type != nil {
+            queue.arguments["x-queue-type"] = nil
         }
     }
 
@@ -133,7 +154,16 @@ package struct DefinitionsComparison: Hashable, Sendable {
         if id.kind == .vhost || id.kind == .user, name?.urlProblem != nil {
             return "the management API cannot address this name"
         }
-        if let lack = lack(of: item) { return "\(broker.productTitle) \(lack)" }
+        if let reason = missingSupport(for: item) { return "\(broker.productTitle) \(reason)" }
+        let missingID = prerequisites(of: item).first { present[$0] == nil && sentItems[$0] == nil }
+        return missingID.map {
+            "\($0.kind.noun) \($0.names.first ?? $0.vhost) would be missing"
+        }
+    }
+
+    /// The vhost, user, exchanges and queue that must exist before an item can be imported.
+    private func prerequisites(of item: Definition) -> [Definition.ID] {
+        let id = item.id
         let needsVhost = !id.vhost.isEmpty && id.kind != .vhost
         var prerequisites = needsVhost ? [Definition.ID(.vhost, id.vhost)] : []
         if let user = item.user, id.kind != .user { prerequisites.append(Definition.ID(.user, nil, user)) }
@@ -144,14 +174,11 @@ package struct DefinitionsComparison: Hashable, Sendable {
             ]
             .filter { !$0.names[0].hasPrefix("amq.") }
         }
-        let missingID = prerequisites.first { present[$0] == nil && sentItems[$0] == nil }
-        return missingID.map {
-            "\($0.kind.noun) \($0.names.first ?? $0.vhost) would be missing"
-        }
+        return prerequisites
     }
 
     /// Why the broker does not support an item, worded to follow the broker's name; nil if it does.
-    private func lack(of item: Definition) -> String? {
+    private func missingSupport(for item: Definition) -> String? {
         let name = item.id.names.first
         let value = item.fields["value"]?.stringValue ?? ""
         switch item.id.kind {
@@ -191,7 +218,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
             (differences.count { $0.verdict == .added }, "to add"),
             (differences.count { $0.verdict == .changed }, "to change"),
             (blockedCount, "cannot be imported"), (differences.count { $0.verdict == .onlyHere }, "only here"),
-        ].filter { $0.0 > 0 }.map { "\($0.grouped) \($1)" }
+        ].filter { count, _ in count > 0 }.map { "\($0.grouped) \($1)" }
         let parts = (isEqual ? ["no differences"] : counts) + ["\(equalCount.grouped) equal"]
         return parts.joined(separator: ", ")
     }

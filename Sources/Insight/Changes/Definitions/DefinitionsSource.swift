@@ -36,7 +36,7 @@ package struct DefinitionsSource: Hashable, Sendable {
         var source = DefinitionsSource(
             name: endpoint.address, definitions: try await endpoint.definitions(vhost: vhost))
         if vhost != nil { source = source.withoutVhosts }
-        source.complete(exchanges: try await endpoint.everyExchange(vhost: vhost), namesVhosts: vhost == nil)
+        source.correctExport(exchanges: try await endpoint.everyExchange(vhost: vhost), namesVhosts: vhost == nil)
         guard vhost == nil else { return source }
         let settings = try await endpoint.settings([.user, .vhost], vhost: nil, name: nil)
         // RabbitMQ 3.10 exports only the names of vhosts.
@@ -75,7 +75,13 @@ package struct DefinitionsSource: Hashable, Sendable {
         return source
     }
 
-    private mutating func complete(exchanges: [ExchangeInfo], namesVhosts: Bool) {
+    private mutating func correctExport(exchanges: [ExchangeInfo], namesVhosts: Bool) {
+        addInternalExchanges(among: exchanges, namesVhosts: namesVhosts)
+        markUntypedQueuesAsClassic()
+        removeUnimportableBindings()
+    }
+
+    private mutating func addInternalExchanges(among exchanges: [ExchangeInfo], namesVhosts: Bool) {
         // Add the internal exchanges, because RabbitMQ 4.3 and LavinMQ export their bindings but not the exchanges.
         // Skip those that federation and LavinMQ's MQTT support declare by themselves.
         let pluginTypes: [String?] = ["x-federation-upstream", "mqtt"]
@@ -89,6 +95,9 @@ package struct DefinitionsSource: Hashable, Sendable {
         }
         let missingExchanges = declarations.filter { !exportedExchanges.contains([$0.vhost?.exact, $0.name.exact]) }
         definitions.exchanges = ((definitions.exchanges ?? []) + missingExchanges).filter { !$0.isReserved }
+    }
+
+    private mutating func markUntypedQueuesAsClassic() {
         // An existing queue without a type is classic. Say so explicitly, because in a file a missing type means the
         // vhost's default type.
         definitions.queues = definitions.queues?.map { queue in
@@ -96,6 +105,9 @@ package struct DefinitionsSource: Hashable, Sendable {
             if queue.queueType == nil { queue.type = "classic" }
             return queue
         }
+    }
+
+    private mutating func removeUnimportableBindings() {
         // LavinMQ exports the bindings of the default exchange and of exclusive queues, which no broker can import.
         let exportedQueues = Set((definitions.queues ?? []).map { [$0.vhost?.exact, $0.name.exact] })
         definitions.bindings = definitions.bindings?.filter { binding in

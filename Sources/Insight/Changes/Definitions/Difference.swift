@@ -53,20 +53,23 @@ package struct Difference: Hashable, Sendable {
         let old = here?.fields ?? [:]
         let new = source?.fields ?? [:]
         let changedNames = Set(old.keys).union(new.keys).sorted().filter { old[$0] != new[$0] }
-        fields = changedNames.map { name in
-            let oldText = Self.shown(old[name], name)
-            let newText = Self.shown(new[name], name)
-            guard oldText == newText else { return Field(name: name, here: oldText, source: newText) }
-            // The values look the same, as 5 and "5" do, or differ only in what is hidden.
-            let oldJSON = old[name]?.hidingPasswords.json
-            let newJSON = new[name]?.hidingPasswords.json
-            return oldJSON == newJSON || JSONValue.isSecret(name)
-                ? Field(name: name, here: oldText, source: "a different password")
-                : Field(name: name, here: oldJSON, source: newJSON)
-        }
+        fields = changedNames.map { Self.changedField(named: $0, from: old[$0], to: new[$0]) }
     }
 
-    private static func shown(_ value: JSONValue?, _ name: String) -> String? {
+    /// Formats both values of a field so that the user can see that they differ, without showing a password.
+    private static func changedField(named name: String, from old: JSONValue?, to new: JSONValue?) -> Field {
+        let oldText = displayText(of: old, inField: name)
+        let newText = displayText(of: new, inField: name)
+        guard oldText == newText else { return Field(name: name, here: oldText, source: newText) }
+        // The values look the same, as 5 and "5" do, or differ only in what is hidden.
+        let oldJSON = old?.hidingPasswords.json
+        let newJSON = new?.hidingPasswords.json
+        return oldJSON == newJSON || JSONValue.isSecret(name)
+            ? Field(name: name, here: oldText, source: "a different password")
+            : Field(name: name, here: oldJSON, source: newJSON)
+    }
+
+    private static func displayText(of value: JSONValue?, inField name: String) -> String? {
         guard let value else { return nil }
         if JSONValue.isSecret(name) { return .hiddenPassword }
         return value == "" ? "\"\"" : "\(value.hidingPasswords)"

@@ -30,11 +30,7 @@ extension SideEffectFinder {
     /// again has no effect, because the broker ignores it.
     mutating func setParameter(_ id: ObjectID, of component: String, to value: JSONValue) throws(Part) {
         let parameter = ParameterInfo(vhost: id.vhost, component: component, name: id.name, value: value)
-        if component == ParameterInfo.operatorPolicyComponent {
-            if value == .null { return try apply(.clearPolicy(id, isOperator: true)) }
-            // A malformed value can be skipped here, because the broker will refuse it and say why.
-            for setting in (try? parameter.settings(in: id.vhost)) ?? [] { try set(setting) }
-        }
+        if component == ParameterInfo.operatorPolicyComponent { return try setOperatorPolicy(id, from: parameter) }
         let components = [Forwarders.shovelComponent, Forwarders.upstreamComponent, Forwarders.upstreamSetComponent]
         guard components.contains(component) else { return }
         let forwarders = try topology.forwarders()
@@ -42,18 +38,36 @@ extension SideEffectFinder {
         edits.parameters.append(parameter)
         switch component {
         case Forwarders.shovelComponent:
-            let oldShovels = forwarders.shovels.filter { $0.id == id }
-            try stop(oldShovels)
-            if let source = Forwarders(parameters: [parameter]).shovels.first?.source, source.isQueue,
-                source != oldShovels.first?.source
-            {
-                warn(.shovelDrains(source: source.title), of: id.name)
-            }
-        case Forwarders.upstreamComponent where value == .null: try stop(try allLinks().filter { $0.id == id })
-        // The broker also restarts the links of upstreams with the same name in other vhosts.
-        case Forwarders.upstreamComponent: try stop(try allLinks().filter { $0.id.name.exact == id.name.exact })
+            try setShovel(id, from: parameter, among: forwarders)
+        case Forwarders.upstreamComponent: try stopLinks(ofUpstream: id, isDeleted: value == .null)
+        // A change to an upstream set restarts every link.
         default: try stop(try allLinks())
         }
+    }
+
+    private mutating func setOperatorPolicy(_ id: ObjectID, from parameter: ParameterInfo) throws(Part) {
+        if parameter.value == .null { return try apply(.clearPolicy(id, isOperator: true)) }
+        // A malformed value can be skipped here, because the broker will refuse it and say why.
+        for setting in (try? parameter.settings(in: id.vhost)) ?? [] { try set(setting) }
+    }
+
+    /// Stops the shovel that is replaced, and warns if the new one starts to empty a different queue.
+    private mutating func setShovel(_ id: ObjectID, from parameter: ParameterInfo, among forwarders: Forwarders)
+        throws(Part)
+    {
+        let oldShovels = forwarders.shovels.filter { $0.id == id }
+        try stop(oldShovels)
+        if let source = Forwarders(parameters: [parameter]).shovels.first?.source, source.isQueue,
+            source != oldShovels.first?.source
+        {
+            warn(.shovelDrains(source: source.title), of: id.name)
+        }
+    }
+
+    private mutating func stopLinks(ofUpstream id: ObjectID, isDeleted: Bool) throws(Part) {
+        if isDeleted { return try stop(try allLinks().filter { $0.id == id }) }
+        // After a change, the broker also restarts the links of upstreams with the same name in other vhosts.
+        try stop(try allLinks().filter { $0.id.name.exact == id.name.exact })
     }
 
     private mutating func allLinks() throws(Part) -> [Forwarder] {
@@ -89,19 +103,23 @@ extension SideEffectFinder {
         for id in edits.deletedExchanges.sorted() {
             if let exchange = try topology.exchange(id) { try stop(try links(of: exchange)) }
         }
-        for shovel in try visibleForwarders().shovels {
-            let source = deleted(shovel.source)
-            if let source, source.isLocal {
-                warn(
-                    shovel.declares(source)
-                        ? .shovelRedeclares(queue: source.id.name) : .shovelStalls(target: source.title),
-                    of: shovel.id.name)
-            }
-            // If the deleted object is the shovel's local source, a remote destination of the same name is on another
-            // broker, and is not affected.
-            guard let target = deleted(shovel.destination), target.isLocal || source?.isLocal != true else { continue }
-            warn(warning(for: shovel, without: target), of: shovel.id.name)
+        for shovel in try visibleForwarders().shovels { warnOfDeletedEnds(of: shovel) }
+    }
+
+    /// Warns if the changes delete a shovel's source or destination.
+    private mutating func warnOfDeletedEnds(of shovel: Forwarder) {
+        let source = endIfDeleted(shovel.source)
+        if let source, source.isLocal {
+            warn(
+                shovel.declares(source)
+                    ? .shovelRedeclares(queue: source.id.name) : .shovelStalls(target: source.title), of: shovel.id.name
+            )
         }
+        guard let target = endIfDeleted(shovel.destination) else { return }
+        // If the deleted object is the shovel's local source, a remote destination of the same name is on another
+        // broker, and is not affected.
+        if let source, source.isLocal, !target.isLocal { return }
+        warn(warning(for: shovel, without: target), of: shovel.id.name)
     }
 
     /// Finds the forwarders whose destination exchange remains, but loses its last queue.
@@ -110,7 +128,7 @@ extension SideEffectFinder {
         guard !vhosts.isEmpty else { return }
         for forwarder in try visibleForwarders().all {
             guard let target = forwarder.destination, !target.isQueue, vhosts.contains(target.id.vhost.exact),
-                deleted(target) == nil, try losesLastQueue(target.id, key: target.key)
+                endIfDeleted(target) == nil, try losesLastQueue(target.id, key: target.key)
             else { continue }
             let title = "\(target.title), which loses its last queue"
             if forwarder.kind == .shovel {
@@ -133,7 +151,7 @@ extension SideEffectFinder {
     }
 
     /// Returns `end` if the changes delete a queue or exchange with its name and vhost; otherwise nil.
-    private func deleted(_ end: Forwarder.End?) -> Forwarder.End? {
+    private func endIfDeleted(_ end: Forwarder.End?) -> Forwarder.End? {
         guard let end else { return nil }
         let deletedIDs = end.isQueue ? edits.deletedQueues : edits.deletedExchanges
         return deletedIDs.contains(end.id) ? end : nil
@@ -156,7 +174,8 @@ extension SideEffectFinder {
     mutating func findForwarders(ofDeletedVhost vhost: String) throws(Part) {
         for exchange in try topology.exchanges(in: vhost) { try stop(try links(of: exchange)) }
         func isInDeletedVhost(_ end: Forwarder.End?) -> Bool {
-            end?.isLocal == true && end?.id.vhost.exact == vhost.exact
+            guard let end else { return false }
+            return end.isLocal && end.id.vhost.exact == vhost.exact
         }
         for shovel in try topology.forwarders().shovels {
             if shovel.id.vhost.exact == vhost.exact {

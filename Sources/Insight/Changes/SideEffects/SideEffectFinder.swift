@@ -108,12 +108,16 @@ struct SideEffectFinder {
             edits.newQueues[id] = QueueInfo(id, plan.outcome.settings)
             if let policy = plan.outcome.policy { try apply(.setPolicy(policy)) }
             if plan.readdressesMessages { effects.needsOwnConfirmation = true }
-            for shovel in try visibleForwarders().shovels {
-                guard let target = shovel.destination, target.isQueue, target.id == id else { continue }
-                warn(
-                    target.isLocal ? .shovelFeedsConversion(queue: id.name) : .shovelMayLoseTarget(target.title),
-                    of: shovel.id.name)
-            }
+            try warnOfShovels(publishingToConverted: id)
+        }
+    }
+
+    private mutating func warnOfShovels(publishingToConverted id: QueueID) throws(Part) {
+        for shovel in try visibleForwarders().shovels {
+            guard let target = shovel.destination, target.isQueue, target.id == id else { continue }
+            warn(
+                target.isLocal ? .shovelFeedsConversion(queue: id.name) : .shovelMayLoseTarget(target.title),
+                of: shovel.id.name)
         }
     }
 
@@ -137,18 +141,26 @@ struct SideEffectFinder {
         while !pendingBindings.isEmpty {
             let newlyRemoved = pendingBindings.filter { edits.removedBindings.insert($0).inserted }
             effects.bindings += newlyRemoved
-            pendingBindings = []
             for binding in newlyRemoved where binding.arguments["x-stream-partition-order"] != nil {
                 warn(.partition(superStream: binding.source), of: binding.destination)
             }
-            for id in Set(newlyRemoved.map(\.sourceID)).sorted() where !edits.deletedExchanges.contains(id) {
-                guard let exchange = try topology.exchange(id), exchange.autoDelete == true,
-                    edits.removedBindings.isSuperset(of: try topology.bindings(.fromExchange(id)))
-                else { continue }
-                effects.exchanges.append(exchange)
-                pendingBindings += try delete(exchange: id)
-            }
+            pendingBindings = try deleteAutoDeleteExchanges(leftUnboundBy: newlyRemoved)
         }
+    }
+
+    /// Deletes the auto-delete exchanges that have lost their last binding. Returns the bindings deleted with them.
+    private mutating func deleteAutoDeleteExchanges(leftUnboundBy newlyRemoved: [BindingInfo]) throws(Part)
+        -> [BindingInfo]
+    {
+        var deletedBindings: [BindingInfo] = []
+        for id in Set(newlyRemoved.map(\.sourceID)).sorted() where !edits.deletedExchanges.contains(id) {
+            guard let exchange = try topology.exchange(id), exchange.autoDelete == true,
+                edits.removedBindings.isSuperset(of: try topology.bindings(.fromExchange(id)))
+            else { continue }
+            effects.exchanges.append(exchange)
+            deletedBindings += try delete(exchange: id)
+        }
+        return deletedBindings
     }
 
     private mutating func unbind(_ binding: BindingInfo) throws(Part) {
@@ -168,7 +180,8 @@ struct SideEffectFinder {
         for vhost in Set(edits.deletedExchanges.map(\.vhost)).sorted() {
             let deletedExchanges = edits.deletedExchanges
             func isDeleted(_ name: String?) -> Bool {
-                name.map { deletedExchanges.contains(ObjectID(vhost: vhost, name: $0)) } ?? false
+                guard let name else { return false }
+                return deletedExchanges.contains(ObjectID(vhost: vhost, name: name))
             }
             for queue in try topology.queues(in: vhost) where !edits.deletedQueues.contains(queue.id) {
                 let target = try topology.settings(of: queue.id).flatMap({ QueueRules($0).deadLetterExchange })
@@ -183,34 +196,45 @@ struct SideEffectFinder {
     // MARK: Connections
 
     private mutating func close(_ connections: [ConnectionInfo]) throws(Part) {
-        let closedNames = Set(connections.map(\.name))
         var cancelledByQueue: [(QueueID, [ConsumerInfo])] = []
         for vhost in Set(connections.compactMap(\.vhost)).sorted() {
-            let vhostConsumers = try topology.consumers(in: vhost)
-            if vhostConsumers == nil { effects.notChecked.insert("consumers (the broker does not list them)") }
-            let consumersByQueue = Dictionary(grouping: vhostConsumers ?? [], by: \.queue)
-            for queue in try topology.queues(in: vhost) {
-                let queueConsumers = consumersByQueue[queue.id] ?? []
-                let cancelledConsumers = queueConsumers.filter {
-                    $0.channelDetails?.connectionName.map(closedNames.contains) == true
-                }
-                if !cancelledConsumers.isEmpty { cancelledByQueue.append((queue.id, cancelledConsumers)) }
-                if queue.exclusive == true {
-                    try delete(exclusive: queue, consumedBy: queueConsumers, ifOwnerIsAmong: connections)
-                } else if queue.autoDelete == true,
-                    vhostConsumers == nil || queueConsumers.contains(where: \.hasUnknownConnection)
-                {
-                    warn(.unknownConsumers, of: queue.name)
-                } else if !cancelledConsumers.isEmpty {
-                    try cancel(cancelledConsumers, of: queueConsumers.count, on: queue)
-                }
-            }
+            cancelledByQueue += try cancelConsumers(of: connections, in: vhost)
         }
         try delete(queues: (effects.exclusiveQueues + effects.autoDeleteQueues).map(\.id))
         for (id, consumers) in cancelledByQueue {
             if !edits.deletedQueues.contains(id) { try warnOfDeliveries(to: consumers, from: id) }
             try requeue(heldBy: consumers.filter { $0.ackRequired != false }, in: id)
         }
+    }
+
+    /// Records which queues of a vhost are deleted or expire when the connections close. Returns the cancelled
+    /// consumers of each queue.
+    private mutating func cancelConsumers(of connections: [ConnectionInfo], in vhost: String) throws(Part)
+        -> [(QueueID, [ConsumerInfo])]
+    {
+        let closedNames = Set(connections.map(\.name))
+        var cancelledByQueue: [(QueueID, [ConsumerInfo])] = []
+        let vhostConsumers = try topology.consumers(in: vhost)
+        if vhostConsumers == nil { effects.notChecked.insert("consumers (the broker does not list them)") }
+        let consumersByQueue = Dictionary(grouping: vhostConsumers ?? [], by: \.queue)
+        for queue in try topology.queues(in: vhost) {
+            let queueConsumers = consumersByQueue[queue.id] ?? []
+            let cancelledConsumers = queueConsumers.filter { consumer in
+                guard let connectionName = consumer.channelDetails?.connectionName else { return false }
+                return closedNames.contains(connectionName)
+            }
+            if !cancelledConsumers.isEmpty { cancelledByQueue.append((queue.id, cancelledConsumers)) }
+            if queue.exclusive == true {
+                try delete(exclusive: queue, consumedBy: queueConsumers, ifOwnerIsAmong: connections)
+            } else if queue.autoDelete == true,
+                vhostConsumers == nil || queueConsumers.contains(where: \.hasUnknownConnection)
+            {
+                warn(.unknownConsumers, of: queue.name)
+            } else if !cancelledConsumers.isEmpty {
+                try cancel(cancelledConsumers, of: queueConsumers.count, on: queue)
+            }
+        }
+        return cancelledByQueue
     }
 
     private mutating func warnOfDeliveries(to consumers: [ConsumerInfo], from id: QueueID) throws(Part) {
@@ -287,13 +311,7 @@ struct SideEffectFinder {
         let after = PolicyIndex(edits.applied(to: policies, in: vhost), on: broker)
         let replacedMirrorPolicies = policies.filter { edits.replaces($0) && $0.definition["ha-mode"] != nil }
         try findLinksWithNewPolicy(in: vhost, before: before, after: after)
-        for exchange in try topology.exchanges(in: vhost) where exchange.policy != nil {
-            // A policy for "all" also matches exchanges, on which most of its keys have no effect.
-            let keys = before.definition(exchange.policy, in: vhost).keys
-            guard keys.contains(where: { $0 == "alternate-exchange" || $0.hasPrefix(Forwarders.upstreamComponent) })
-            else { continue }
-            warnIfReplaced(exchange.policy, by: after.matching(exchange.id, .exchange)?.name, on: exchange.id)
-        }
+        try findExchangesWithNewPolicy(in: vhost, before: before, after: after)
         var newlyLimitedQueues: [(QueueID, QueueRules)] = []
         // Skip queues that are being converted, because their conversion plans describe the effects.
         for queue in try topology.queues(in: vhost) where edits.newQueues[queue.id] == nil {
@@ -302,30 +320,57 @@ struct SideEffectFinder {
             guard old.definition != new.definition else { continue }
             warnIfReplaced(old.policy, by: new.policy, on: queue.id)
             if old.definition["ha-mode"] != nil, new.definition["ha-mode"] == nil { warn(.mirrorsEnd, of: queue.name) }
-            // A policy with ha-mode does not apply to a quorum queue at all.
-            if queue.type == .quorum,
-                replacedMirrorPolicies.contains(where: { $0.isOperator || new.policy.exact == $0.name.exact })
-            {
-                warn(.appliesToQuorumQueues, of: queue.name)
-            }
+            warnIfNewlyApplied(new.policy, to: queue, replacing: replacedMirrorPolicies)
             let oldRules = QueueRules(type: queue.type, arguments: queue.arguments, policy: old.definition)
             let rules = QueueRules(type: queue.type, arguments: queue.arguments, policy: new.definition)
             warnOfExpiry(in: queue, from: oldRules, to: rules)
             newRules[queue.id] = rules
-            // RabbitMQ gives a classic queue its new limit before its new overflow mode:
-            // findings/policy-drops-before-it-refuses.sh.
-            let dropsFirst = broker.product == .rabbitMQ && queue.type != .quorum && !oldRules.refusesWhenFull
-            let hasSameLimits =
-                rules.maxLength == oldRules.maxLength && rules.maxBytes == oldRules.maxBytes
-                && rules.dropsHead == oldRules.dropsHead
-            let dropsExcess = !rules.refusesWhenFull || dropsFirst
-            if rules.limitsLength, !hasSameLimits, dropsExcess { newlyLimitedQueues.append((queue.id, rules)) }
+            if mayPushOutMessages(of: queue, from: oldRules, to: rules, on: broker) {
+                newlyLimitedQueues.append((queue.id, rules))
+            }
         }
         for (policy, _) in before.leftOut + after.leftOut { warn(.unknownPattern, of: policy.name) }
         for (id, rules) in newlyLimitedQueues {
             // Adding no messages records only what the new limit pushes out.
             if let queue = try topology.figures(of: id) { try add(0, to: queue, rules, isExact: true) }
         }
+    }
+
+    private mutating func findExchangesWithNewPolicy(in vhost: String, before: PolicyIndex, after: PolicyIndex)
+        throws(Part)
+    {
+        for exchange in try topology.exchanges(in: vhost) where exchange.policy != nil {
+            // A policy for "all" also matches exchanges, on which most of its keys have no effect.
+            let keys = before.definition(exchange.policy, in: vhost).keys
+            guard keys.contains(where: { $0 == "alternate-exchange" || $0.hasPrefix(Forwarders.upstreamComponent) })
+            else { continue }
+            warnIfReplaced(exchange.policy, by: after.matching(exchange.id, .exchange)?.name, on: exchange.id)
+        }
+    }
+
+    /// Warns if a policy starts to apply to a quorum queue because it loses `ha-mode`. A policy with that key does
+    /// not apply to a quorum queue at all.
+    private mutating func warnIfNewlyApplied(
+        _ policy: String?, to queue: QueueInfo, replacing mirrorPolicies: [PolicyInfo]
+    ) {
+        guard queue.type == .quorum else { return }
+        if mirrorPolicies.contains(where: { $0.isOperator || policy.exact == $0.name.exact }) {
+            warn(.appliesToQuorumQueues, of: queue.name)
+        }
+    }
+
+    /// Whether new rules give a queue a different length limit, and make it drop the messages above that limit.
+    private func mayPushOutMessages(
+        of queue: QueueInfo, from oldRules: QueueRules, to rules: QueueRules, on broker: EndpointCapabilities
+    ) -> Bool {
+        // RabbitMQ gives a classic queue its new limit before its new overflow mode:
+        // findings/policy-drops-before-it-refuses.sh.
+        let dropsFirst = broker.product == .rabbitMQ && queue.type != .quorum && !oldRules.refusesWhenFull
+        let hasSameLimits =
+            rules.maxLength == oldRules.maxLength && rules.maxBytes == oldRules.maxBytes
+            && rules.dropsHead == oldRules.dropsHead
+        let dropsExcess = !rules.refusesWhenFull || dropsFirst
+        return rules.limitsLength && !hasSameLimits && dropsExcess
     }
 
     /// Warns that a different policy now applies to an object, unless the old policy is one that the user is changing.
@@ -374,15 +419,22 @@ struct SideEffectFinder {
             let batch = Batch(
                 exchange: ObjectID(vhost: queue.vhost, name: exchange), key: rules.deadLetterKey, count: excess,
                 isExact: overflow.isExact, origins: origins.union([queue.id]))
-            let certaintyByQueue = try targets(of: batch).filter { $0.key != queue.id }
-            overflow.isDeadLettered = !certaintyByQueue.isEmpty
-            let hasUncertainTarget = certaintyByQueue.values.contains(false)
-            let hasCertainTarget = certaintyByQueue.values.contains(true)
-            if hasUncertainTarget { overflow.isExact = false }
-            if overflow.isDeadLettered, !hasCertainTarget { warn(.unknownRoute, of: queue.name) }
-            batches.append(batch)
+            try deadLetter(batch, from: queue, updating: &overflow)
         }
         effects.overflows[queue.id] = overflow
+    }
+
+    /// Queues a batch of dead letters for delivery, and records in `overflow` whether they reach another queue.
+    private mutating func deadLetter(
+        _ batch: Batch, from queue: QueueInfo, updating overflow: inout SideEffects.Overflow
+    ) throws(Part) {
+        let certaintyByQueue = try targets(of: batch).filter { $0.key != queue.id }
+        overflow.isDeadLettered = !certaintyByQueue.isEmpty
+        let hasUncertainTarget = certaintyByQueue.values.contains(false)
+        let hasCertainTarget = certaintyByQueue.values.contains(true)
+        if hasUncertainTarget { overflow.isExact = false }
+        if overflow.isDeadLettered, !hasCertainTarget { warn(.unknownRoute, of: queue.name) }
+        batches.append(batch)
     }
 
     private mutating func deliverBatches() throws(Part) {
@@ -433,23 +485,28 @@ struct SideEffectFinder {
         func id(_ name: String) -> ObjectID { ObjectID(vhost: batch.exchange.vhost, name: name) }
         let route = try Route(from: batch.exchange.name, keys: batch.key.map { [Array($0.utf8)] }) {
             name throws(Part) in
-            let newBindings = edits.newBindings.filter { $0.sourceID == id(name) }
-            if let info = edits.newExchanges[id(name)], try topology.exchange(info.id) == nil {
-                return RoutingExchange(info, alternate: info.alternateExchange, bindings: newBindings)
-            }
-            guard !edits.deletedExchanges.contains(id(name)), let info = try topology.exchange(id(name)) else {
-                return nil
-            }
-            let remainingBindings = try topology.bindings(.fromExchange(info.id)).filter {
-                !edits.removedBindings.contains($0)
-            }
-            return RoutingExchange(
-                info, alternate: try topology.alternate(of: info), bindings: remainingBindings + newBindings)
+            try routingExchange(id(name))
         } hasQueue: { name throws(Part) in
             try topology.settings(of: id(name)) != nil || edits.newQueues[id(name)] != nil
         }
         let reachedQueues = route.queues.map { (id($0.wrappedValue), route.certainQueues.contains($0)) }
         return Dictionary(uniqueKeysWithValues: reachedQueues).filter { !edits.deletedQueues.contains($0.key) }
+    }
+
+    /// An exchange with the bindings that it has after the changes; nil if it does not exist then.
+    private func routingExchange(_ id: ObjectID) throws(Part) -> RoutingExchange? {
+        let newBindings = edits.newBindings.filter { $0.sourceID == id }
+        if let info = edits.newExchanges[id], try topology.exchange(info.id) == nil {
+            return RoutingExchange(info, alternate: info.alternateExchange, bindings: newBindings)
+        }
+        guard !edits.deletedExchanges.contains(id), let info = try topology.exchange(id) else {
+            return nil
+        }
+        let remainingBindings = try topology.bindings(.fromExchange(info.id)).filter {
+            !edits.removedBindings.contains($0)
+        }
+        return RoutingExchange(
+            info, alternate: try topology.alternate(of: info), bindings: remainingBindings + newBindings)
     }
 }
 

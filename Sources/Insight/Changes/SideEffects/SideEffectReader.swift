@@ -5,13 +5,13 @@ import WarrenMessagesModel
 import WarrenTopology
 
 /// Reads what ``SideEffectFinder`` asks for, and adds the plans of moves and the audit's findings to its result.
-/// It keeps what it has read, so one reader can judge several alternatives at little cost.
+/// It keeps what it has read, so one reader can judge several alternatives with few requests.
 struct SideEffectReader {
     /// The audit is skipped in a vhost with more queues than this. It reads every queue and binding, which would delay
     /// each dialog by seconds.
     private static let maxAuditedQueues = 2_000
     /// The policy keys with which a queue drops messages.
-    private static let limits = ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit"]
+    private static let limitKeys = ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit"]
 
     let endpoint: any Inspecting
     var topology = TopologyExcerpt()
@@ -155,20 +155,26 @@ struct SideEffectReader {
             for target in targets.compactMap(futureTopology.behaviour(of:)) where !target.hasDeadLetterExchange {
                 let queue = target.queue
                 guard edits.newQueues[source.id] != nil || edits.newQueues[queue.id] != nil else { continue }
-                for isOperator in [false, true] {
-                    guard
-                        let policy = policies.matching(
-                            queue.id, PolicySubject(queueType: queue.type), isOperator: isOperator)
-                    else { continue }
-                    let applicableKeys = Self.limits.filter { $0 != "delivery-limit" || target.deliveryLimit != nil }
-                    let settings = applicableKeys.compactMap { key in policy.definition[key].map { "\(key)=\($0)" } }
-                    if settings.isEmpty { continue }
-                    effects.warnings[
-                        .deadLettersLimited(policy: policy.name, settings: settings.joined(separator: ", ")),
-                        default: []
-                    ].insert(queue.name)
-                }
+                warnOfLimits(on: target, by: policies, into: &effects)
             }
+        }
+    }
+
+    /// Warns about the policy and the operator policy of a dead-letter queue, if they make it drop messages.
+    private func warnOfLimits(on target: QueueBehaviour, by policies: PolicyIndex, into effects: inout SideEffects) {
+        let queue = target.queue
+        for isOperator in [false, true] {
+            guard
+                let policy = policies.matching(
+                    queue.id, PolicySubject(queueType: queue.type), isOperator: isOperator)
+            else { continue }
+            let applicableKeys = Self.limitKeys.filter { $0 != "delivery-limit" || target.deliveryLimit != nil }
+            let settings = applicableKeys.compactMap { key in policy.definition[key].map { "\(key)=\($0)" } }
+            if settings.isEmpty { continue }
+            effects.warnings[
+                .deadLettersLimited(policy: policy.name, settings: settings.joined(separator: ", ")),
+                default: []
+            ].insert(queue.name)
         }
     }
 }

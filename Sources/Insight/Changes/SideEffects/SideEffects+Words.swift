@@ -7,44 +7,48 @@ extension SideEffects {
     /// The side effects in whole sentences. The worst come first, because a short screen cuts off the last ones.
     package var sentences: [String] {
         let droppingOverflows = overflows.filter { !$0.value.isDeadLettered }
-        let about = overflows.values.allSatisfy(\.isExact) ? "" : "about "
-        func counts(_ counts: [QueueID: Int], _ sentence: (_ total: String, _ names: String) -> String) -> [String] {
-            // Queues with equal counts are sorted by their IDs.
-            let largestFirst = counts.sorted { $0.value == $1.value ? $0.key < $1.key : $0.value > $1.value }
-            let names = largestFirst.map {
-                $0.key.name + (counts.count > 1 ? " (\($0.value.grouped))" : "")
-            }
-            let total = about + Array(counts.values).saturatedSum.counting("message")
-            return counts.isEmpty ? [] : [sentence(total, Figures.some(names))]
-        }
         let parts: [[String]] = [
             backlogSentences,
-            Self.deleting(exclusiveQueues, "exclusive queue"),
-            Self.deleting(autoDeleteQueues, "auto-delete queue"),
-            counts(droppingOverflows.mapValues(\.count)) { "A length limit drops \($0) from the head of \($1)." },
-            counts(overflows.filter(\.value.isDeadLettered).mapValues(\.count)) {
+            Self.deletionSentence(exclusiveQueues, "exclusive queue"),
+            Self.deletionSentence(autoDeleteQueues, "auto-delete queue"),
+            sentence(counting: droppingOverflows.mapValues(\.count)) {
+                "A length limit drops \($0) from the head of \($1)."
+            },
+            sentence(counting: overflows.filter(\.value.isDeadLettered).mapValues(\.count)) {
                 "A length limit dead-letters \($0) from the head of \($1)."
             },
-            counts(refusedDeadLetters) { "A full queue rejects dead letters: \($0) sent to \($1)." },
-            counts(deadLetters) { "Dead-letters \($0) to \($1)." },
-            Self.deleting(exchanges.map(\.name), "auto-delete exchange"),
+            sentence(counting: refusedDeadLetters) { "A full queue rejects dead letters: \($0) sent to \($1)." },
+            sentence(counting: deadLetters) { "Dead-letters \($0) to \($1)." },
+            Self.deletionSentence(exchanges.map(\.name), "auto-delete exchange"),
             warnings.sorted { $0.key < $1.key }.map { $0.key.sentence(about: Figures.some($0.value.sorted())) },
             Self.sentences(for: findings + expectedFindings),
             mayResend.isEmpty ? [] : ["Messages in flight may arrive twice: \(Figures.some(mayResend.sorted()))."],
-            Self.deleting(bindings.map { "\($0.source) → \($0.destination)" }, "binding"),
+            Self.deletionSentence(bindings.map { "\($0.source) → \($0.destination)" }, "binding"),
             notChecked.isEmpty ? [] : ["Not checked: \(Figures.some(notChecked.sorted()))."],
         ]
         return parts.flatMap { $0 }
     }
 
-    private static func deleting(_ queues: [QueueInfo], _ noun: String) -> [String] {
+    /// A sentence about the total of `counts` and the queues that it comes from; none if `counts` is empty.
+    private func sentence(counting counts: [QueueID: Int], _ sentence: (_ total: String, _ names: String) -> String)
+        -> [String]
+    {
+        let about = overflows.values.allSatisfy(\.isExact) ? "" : "about "
+        // Queues with equal counts are sorted by their IDs.
+        let largestFirst = counts.sorted { $0.value == $1.value ? $0.key < $1.key : $0.value > $1.value }
+        let names = largestFirst.map { $0.key.name + (counts.count > 1 ? " (\($0.value.grouped))" : "") }
+        let total = about + Array(counts.values).saturatedSum.counting("message")
+        return counts.isEmpty ? [] : [sentence(total, Figures.some(names))]
+    }
+
+    private static func deletionSentence(_ queues: [QueueInfo], _ noun: String) -> [String] {
         let counts = queues.compactMap(\.messages)
         let messages =
             counts.count < queues.count ? "an unknown number of messages" : counts.saturatedSum.counting("message")
-        return deleting(queues.map(\.name), noun, " with \(messages)")
+        return deletionSentence(queues.map(\.name), noun, " with \(messages)")
     }
 
-    private static func deleting(_ names: [String], _ noun: String, _ contents: String = "") -> [String] {
+    private static func deletionSentence(_ names: [String], _ noun: String, _ contents: String = "") -> [String] {
         names.isEmpty ? [] : ["Also deletes \(names.count.counting(noun))\(contents): \(Figures.some(names))."]
     }
 
@@ -53,17 +57,7 @@ extension SideEffects {
         let shovels = backlogs.filter { $0.forwarder.kind == .shovel }.map(\.forwarder.id.name)
         var sentences: [String] = []
         if !links.isEmpty {
-            let counts = links.compactMap(\.count)
-            let messages =
-                counts.count < links.count
-                ? "an unknown number of messages" : counts.saturatedSum.counting("message") + " at present"
-            let names = links.map { "\($0.forwarder.title) in vhost \($0.forwarder.id.vhost)" }
-            let condition =
-                links.contains { $0.forwarder.deletesBacklog == true }
-                ? "" : ", unless its resource-cleanup-mode is never"
-            sentences.append(
-                "The backlog on the upstream will be deleted (\(messages))\(condition): \(Figures.some(names)). Nothing is kept for a link while it is stopped."
-            )
+            sentences.append(Self.sentence(forLinkBacklogs: links))
         }
         if !shovels.isEmpty {
             sentences.append(
@@ -71,6 +65,19 @@ extension SideEffects {
             )
         }
         return sentences
+    }
+
+    private static func sentence(forLinkBacklogs links: [Backlog]) -> String {
+        let counts = links.compactMap(\.count)
+        let messages =
+            counts.count < links.count
+            ? "an unknown number of messages" : counts.saturatedSum.counting("message") + " at present"
+        let names = links.map { "\($0.forwarder.title) in vhost \($0.forwarder.id.vhost)" }
+        let condition =
+            links.contains { $0.forwarder.deletesBacklog == true }
+            ? "" : ", unless its resource-cleanup-mode is never"
+        return
+            "The backlog on the upstream will be deleted (\(messages))\(condition): \(Figures.some(names)). Nothing is kept for a link while it is stopped."
     }
 
     /// One sentence for each rule.

@@ -56,8 +56,14 @@ struct TopologyEdits {
         new.bindings += newBindings.filter { $0.vhost.exact == vhost.exact }
         for parameter in parameters { new.forwarders.apply(parameter) }
 
-        let policyIndex = PolicyIndex(new.policies, on: broker)
         let hasNewPolicies = new.policies != old.policies
+        assignPolicies(in: &new, hasNewPolicies: hasNewPolicies, on: broker)
+        return new
+    }
+
+    /// Works out which policy applies to each new queue and exchange, or to all of them if the policies have changed.
+    private func assignPolicies(in new: inout VhostDefinitions, hasNewPolicies: Bool, on broker: EndpointCapabilities) {
+        let policyIndex = PolicyIndex(new.policies, on: broker)
         for (index, queue) in new.queues.enumerated() where hasNewPolicies || newQueues[queue.id] != nil {
             let choice = policyIndex.choice(for: queue)
             new.queues[index].policy = choice.policy
@@ -66,6 +72,5 @@ struct TopologyEdits {
         for (index, exchange) in new.exchanges.enumerated() where hasNewPolicies || newExchanges[exchange.id] != nil {
             new.exchanges[index].policy = policyIndex.matching(exchange.id, .exchange)?.name
         }
-        return new
     }
 }

@@ -226,16 +226,19 @@ struct TopologyExcerpt: Sendable {
             }
             return await group.reduce(into: []) { $0.append($1) }
         }
-        for copy in copies {
-            allForwarders = allForwarders ?? copy.allForwarders
-            queueCounts.merge(copy.queueCounts) { $1 }
-            queuesByVhost.merge(copy.queuesByVhost) { $1 }
-            exchangesByVhost.merge(copy.exchangesByVhost) { $1 }
-            policiesByVhost.merge(copy.policiesByVhost) { $1 }
-            bindingsByScope.merge(copy.bindingsByScope) { $1 }
-            boundVhosts.formUnion(copy.boundVhosts)
-            failures.merge(copy.failures) { $1 }
-        }
+        for copy in copies { mergeLists(from: copy) }
+    }
+
+    /// Takes over the lists that a copy of this excerpt has read ahead, and its failures.
+    private mutating func mergeLists(from copy: TopologyExcerpt) {
+        allForwarders = allForwarders ?? copy.allForwarders
+        queueCounts.merge(copy.queueCounts) { $1 }
+        queuesByVhost.merge(copy.queuesByVhost) { $1 }
+        exchangesByVhost.merge(copy.exchangesByVhost) { $1 }
+        policiesByVhost.merge(copy.policiesByVhost) { $1 }
+        bindingsByScope.merge(copy.bindingsByScope) { $1 }
+        boundVhosts.formUnion(copy.boundVhosts)
+        failures.merge(copy.failures) { $1 }
     }
 
     /// Treats a part as empty, and returns its name. Returns nil if no prediction is possible without the part.
@@ -286,35 +289,20 @@ struct TopologyExcerpt: Sendable {
                 QueuePageRequest(pageSize: 1, vhost: vhost, withStatistics: false)
             ).filteredCount
         case .settings(let id) where singleQueues.count < Self.maxSingleReads:
-            do throws(EndpointError) {
-                let queue = try await endpoint.listedQueue(id, withStatistics: false)
-                singleQueues[id] = try await addingPolicies(to: [queue], in: id.vhost, at: endpoint).first
-            } catch .notFound {
-                singleQueues[id] = .some(nil)
-            }
+            try await requestSettings(of: id, at: endpoint)
         case .figures(let id) where id.hasPath && measuredQueues.count < Self.maxSingleReads:
-            measuredQueues[id] = .some(try await endpoint.existingQueue(id))
-            let request = QueuePageRequest(nameFilter: id.name, vhost: id.vhost, withStatistics: false)
-            updateCounts(from: try await endpoint.queues(request).items)
+            try await requestFigures(of: id, at: endpoint)
         case .owner(let id):
             let queue = try await endpoint.existingQueue(id)
             owners[id] = .some(queue?.owner?.name)
             measuredQueues[id] = .some(queue)
         case .settings(let id): try await read(.queues(id.vhost), at: endpoint)
         case .figures(let id):
-            for queue in try await endpoint.everyQueue(vhost: id.vhost, withStatistics: true) {
-                measuredQueues[queue.id] = queue
-            }
-            updateCounts(from: try await endpoint.everyQueue(vhost: id.vhost, withStatistics: false))
-            measuredVhosts.insert(id.vhost)
+            try await requestAllFigures(in: id.vhost, at: endpoint)
         case .bindings(let scope) where scope.end.hasPath && bindingsByScope.count < Self.maxSingleReads:
             bindingsByScope[scope] = try await endpoint.bindings(scope)
         case .bindings(let scope):
-            let all = try await endpoint.bindings(.all(vhost: scope.end.vhost))
-            bindingsByScope.merge(Dictionary(grouping: all) { .fromExchange($0.sourceID) }) { $1 }
-            bindingsByScope.merge(Dictionary(grouping: all, by: \.destinationScope)) { $1 }
-            bindingsByScope[.all(vhost: scope.end.vhost)] = all
-            boundVhosts.insert(scope.end.vhost)
+            try await requestAllBindings(in: scope.end.vhost, at: endpoint)
         case .queues(let vhost):
             let queues = try await addingPolicies(
                 to: try await endpoint.everyQueue(vhost: vhost), in: vhost, at: endpoint)
@@ -331,6 +319,39 @@ struct TopologyExcerpt: Sendable {
             }
         case .policies(let vhost): policiesByVhost[vhost] = try await endpoint.allPolicies(vhost: vhost)
         }
+    }
+
+    private mutating func requestSettings(of id: QueueID, at endpoint: any Inspecting) async throws(EndpointError) {
+        do throws(EndpointError) {
+            let queue = try await endpoint.listedQueue(id, withStatistics: false)
+            singleQueues[id] = try await addingPolicies(to: [queue], in: id.vhost, at: endpoint).first
+        } catch .notFound {
+            singleQueues[id] = .some(nil)
+        }
+    }
+
+    private mutating func requestFigures(of id: QueueID, at endpoint: any Inspecting) async throws(EndpointError) {
+        measuredQueues[id] = .some(try await endpoint.existingQueue(id))
+        let request = QueuePageRequest(nameFilter: id.name, vhost: id.vhost, withStatistics: false)
+        updateCounts(from: try await endpoint.queues(request).items)
+    }
+
+    private mutating func requestAllFigures(in vhost: String, at endpoint: any Inspecting) async throws(EndpointError) {
+        for queue in try await endpoint.everyQueue(vhost: vhost, withStatistics: true) {
+            measuredQueues[queue.id] = queue
+        }
+        updateCounts(from: try await endpoint.everyQueue(vhost: vhost, withStatistics: false))
+        measuredVhosts.insert(vhost)
+    }
+
+    /// Reads every binding of a vhost, and indexes the bindings by their source and by their destination.
+    private mutating func requestAllBindings(in vhost: String, at endpoint: any Inspecting) async throws(EndpointError)
+    {
+        let all = try await endpoint.bindings(.all(vhost: vhost))
+        bindingsByScope.merge(Dictionary(grouping: all) { .fromExchange($0.sourceID) }) { $1 }
+        bindingsByScope.merge(Dictionary(grouping: all, by: \.destinationScope)) { $1 }
+        bindingsByScope[.all(vhost: vhost)] = all
+        boundVhosts.insert(vhost)
     }
 
     /// Updates the message counts in `measuredQueues` from a list without statistics. Such a list is current, whereas
