@@ -28,14 +28,14 @@ extension Form {
             .flag(.plainHTTP, false).hint("to a remote host; the password is sent unencrypted"),
         ]
         var form = leading("Add a context", verb: "Save", fields: filled ?? fields, at: now) { fields throws(Problem) in
-            let request = try saving(fields, beside: existingContexts)
+            let request = try saveRequest(fields, beside: existingContexts)
             return { _ in [.request(request)] }
         }
         form.changesBroker = false
         return form
     }
 
-    private static func saving(_ fields: [Field], beside existingContexts: [ContextLabel]) throws(Problem)
+    private static func saveRequest(_ fields: [Field], beside existingContexts: [ContextLabel]) throws(Problem)
         -> SaveContext
     {
         func text(_ key: FieldKey) -> String { fields[key].text.trimmingCharacters(in: .whitespaces) }
@@ -93,14 +93,14 @@ private struct SaveContext: PanelRequest {
         Task {
             do throws(FileError) {
                 let path = try context.save(environment: ProcessInfo.processInfo.environment)
-                services.post([ContextsPanel.update { _, state in saved(in: path, state) }])
+                services.post([ContextsPanel.update { _, state in effectsAfterSaving(in: path, state) }])
             } catch {
-                services.post([ContextsPanel.update { _, state in failed(error, state) }])
+                services.post([ContextsPanel.update { _, state in effectsAfterFailure(error, state) }])
             }
         }
     }
 
-    private func saved(in path: String, _ state: any PanelContext) -> [PanelEffect] {
+    private func effectsAfterSaving(in path: String, _ state: any PanelContext) -> [PanelEffect] {
         let text = "Saved \(label.name) as \(label.address) in \(path); \(state.keyName(of: .open)) opens it"
         return [
             .await(.context(label.name), in: .contexts), .addContext(label),
@@ -108,7 +108,7 @@ private struct SaveContext: PanelRequest {
         ]
     }
 
-    private func failed(_ error: FileError, _ state: any PanelContext) -> [PanelEffect] {
+    private func effectsAfterFailure(_ error: FileError, _ state: any PanelContext) -> [PanelEffect] {
         let form = Form.context(beside: state.broker.contexts, filled: fields, at: state.now).refused(
             "\(error)", at: state.now)
         let canReopenForm = state.dialog == nil && state.panel == .contexts

@@ -117,8 +117,9 @@ package struct ContextLine: Sendable {
         case nil: break
         }
         guard let glance else { return .waiting }
-        if glance.nodes?.contains(where: { $0.running == false }) == true { return .nodeDown }
-        return alarms.map { $0.isEmpty ? .ok : .alarm } ?? .answers
+        if let nodes = glance.nodes, nodes.contains(where: { $0.running == false }) { return .nodeDown }
+        guard let alarms else { return .answers }
+        return alarms.isEmpty ? .ok : .alarm
     }
 
     /// The failure of the last attempt, if any, and the problems of its nodes according to the last figures.

@@ -37,14 +37,16 @@ package struct ContextsPanel: ListPanel, BackgroundPanel {
         detail.add("read-only context", flag: line.label.isReadOnly)
         guard let nodes = line.glance?.nodes else { return detail }
         detail.head("NODES \(nodes.count)")
-        for node in nodes {
-            let isHealthy = !line.problems.contains { $0.problem.subject.name == node.name }
-            let load = "memory \(Figures.bytes(node.memUsed))/\(Figures.bytes(node.memLimit))"
-            let state = node.running == false ? "down" : "\(load)  disk \(Figures.bytes(node.diskFree))"
-            let alarms = NodeRows.alarms(node).isEmpty ? "" : "  " + NodeRows.alarmText(node)
-            detail.lines.append(.row("\(node.name)  \(state)\(alarms)", isHealthy ? .text : .critical, nil))
-        }
+        detail.lines += nodes.map { nodeLine($0, in: line) }
         return detail
+    }
+
+    private static func nodeLine(_ node: NodeInfo, in line: ContextLine) -> ObjectDetail.Line {
+        let isHealthy = !line.problems.contains { $0.problem.subject.name == node.name }
+        let load = "memory \(Figures.bytes(node.memUsed))/\(Figures.bytes(node.memLimit))"
+        let state = node.running == false ? "down" : "\(load)  disk \(Figures.bytes(node.diskFree))"
+        let alarms = NodeRows.alarms(node).isEmpty ? "" : "  " + NodeRows.alarmText(node)
+        return .row("\(node.name)  \(state)\(alarms)", isHealthy ? .text : .critical, nil)
     }
 
     /// Charts that compare the brokers on one scale, with the selected broker first.

@@ -129,21 +129,26 @@ extension Mutation {
                     ? .compared(try await request.afterImport.compare(with: context.endpoint)) : .accepted
             },
             didEnd: { state, result in
-
-                switch result {
-                case .success(.compared(let newComparison)):
-                    let countText = differencesToSend.count.counting("definition")
-                    let text =
-                        "import: \(countText) sent; compared again: \(newComparison.summary)"
-                    return DefinitionsPanel.list(newComparison, at: state.now) + [
-                        .status(StatusMessage(outcome: newComparison.sentCount == 0 ? .accepted : .failed, text: text))
-                    ]
-                case .failure(.notBegun): return []
-                case .failure: return [.appendToStatus(". The import may be incomplete: compare again.")]
-                case .success:
-                    return [DefinitionsPanel.change { $0.comparison = Sample() }, .reload(nil)]
-                }
+                effectsAfterImport(result, sentCount: differencesToSend.count, state)
             })
+    }
+
+    private static func effectsAfterImport(
+        _ result: Result<MutationResult, EndpointError>, sentCount: Int, _ state: any PanelContext
+    ) -> [PanelEffect] {
+        switch result {
+        case .success(.compared(let newComparison)):
+            let countText = sentCount.counting("definition")
+            let text =
+                "import: \(countText) sent; compared again: \(newComparison.summary)"
+            return DefinitionsPanel.list(newComparison, at: state.now) + [
+                .status(StatusMessage(outcome: newComparison.sentCount == 0 ? .accepted : .failed, text: text))
+            ]
+        case .failure(.notBegun): return []
+        case .failure: return [.appendToStatus(". The import may be incomplete: compare again.")]
+        case .success:
+            return [DefinitionsPanel.change { $0.comparison = Sample() }, .reload(nil)]
+        }
     }
 }
 
@@ -174,7 +179,9 @@ extension Form {
         Form(
             "Export definitions", verb: "Export",
             warning: "The file holds password hashes and any passwords in URIs.",
-            fields: [.suggestion(.file, "definitions.json").hint("a new file; existing files are kept"), scope(state)],
+            fields: [
+                .suggestion(.file, "definitions.json").hint("a new file; existing files are kept"), vhostField(state),
+            ],
             at: state.now
         ) { fields throws(Problem) in
             try checkFile(in: fields)
@@ -185,7 +192,7 @@ extension Form {
     fileprivate static func compareWithFile(_ state: any PanelContext) -> Form {
         let file = Field.suggestion(.file, "definitions.json").hint("JSON, as RabbitMQ, LavinMQ or Warren exports it")
         return Form(
-            "Compare with a file", verb: "Compare", fields: [file, scope(state), passwords, stripMirroring],
+            "Compare with a file", verb: "Compare", fields: [file, vhostField(state), passwords, stripMirroring],
             at: state.now
         ) {
             fields throws(Problem) in
@@ -209,18 +216,10 @@ extension Form {
                 )
                 .hint("the name of a context, or a URL such as https://mq.example:15671"),
                 .text(.user).hint("only for a URL; empty for guest"), .secret(.password).hint("only for a URL"),
-                scope(state), passwords, stripMirroring,
+                vhostField(state), passwords, stripMirroring,
             ], at: state.now
         ) { fields throws(Problem) in
-            let other = OtherBroker(
-                name: fields[.broker].text, user: fields[.user].filled, password: fields[.password].filled)
-            if other.name.isEmpty { throw Problem(.broker, "a context or a URL is required") }
-            if other.name.contains("@") {
-                throw Problem(.broker, "put the user and the password into their own fields")
-            }
-            let hasLogin = other.user != nil || other.password != nil
-            if !other.isURL, hasLogin { throw Problem(.user, "a context has its own login") }
-            if other.user != nil, other.password == nil { throw Problem(.password, "the user's password is required") }
+            let other = try otherBroker(from: fields)
             return .compare(
                 with: other.name.hidingPasswords, vhost: fields[.vhost].filled, takesPasswords: fields[.passwords].isOn,
                 stripsMirroring: fields[.stripMirroring].isOn
@@ -234,7 +233,20 @@ extension Form {
         }
     }
 
-    private static func scope(_ state: any PanelContext) -> Field {
+    private static func otherBroker(from fields: [Field]) throws(Problem) -> OtherBroker {
+        let other = OtherBroker(
+            name: fields[.broker].text, user: fields[.user].filled, password: fields[.password].filled)
+        if other.name.isEmpty { throw Problem(.broker, "a context or a URL is required") }
+        if other.name.contains("@") {
+            throw Problem(.broker, "put the user and the password into their own fields")
+        }
+        let hasLogin = other.user != nil || other.password != nil
+        if !other.isURL, hasLogin { throw Problem(.user, "a context has its own login") }
+        if other.user != nil, other.password == nil { throw Problem(.password, "the user's password is required") }
+        return other
+    }
+
+    private static func vhostField(_ state: any PanelContext) -> Field {
         .vhost(state.pageRequest.vhost ?? "").hint("empty for the whole broker")
     }
 

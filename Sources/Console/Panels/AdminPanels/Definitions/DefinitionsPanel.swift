@@ -75,6 +75,22 @@ package struct DefinitionsPanel: ListPanel {
     private static func drawHelp(
         _ comparison: DefinitionsComparison?, _ state: any PanelContext, _ canvas: inout Canvas
     ) {
+        let body = 0..<canvas.size.rows
+        var row = body.lowerBound
+        for (key, text, role) in helpParagraphs(comparison, state) {
+            let column = key.isEmpty ? 0 : 3 + TextWidth.of(key)
+            if row < body.upperBound { canvas.put(key, .key, column: 1, row: row) }
+            let lines = text.isEmpty ? [""] : TextWidth.wrap(text, canvas.size.columns - column)
+            for line in lines where row < body.upperBound {
+                canvas.put(line, role, column: column, row: row)
+                row += 1
+            }
+        }
+    }
+
+    private static func helpParagraphs(_ comparison: DefinitionsComparison?, _ state: any PanelContext) -> [(
+        key: String, text: String, role: ThemeRole
+    )] {
         var paragraphs: [(key: String, text: String, role: ThemeRole)] = []
         if let comparison {
             paragraphs.append(("", comparison.headline, .good))
@@ -89,17 +105,7 @@ package struct DefinitionsPanel: ListPanel {
             (state.keyName(of: $0), $0.description, .text)
         }
         paragraphs += [("", "", .text), ("", "Nothing is imported before you have seen the differences.", .dim)]
-        let body = 0..<canvas.size.rows
-        var row = body.lowerBound
-        for (key, text, role) in paragraphs {
-            let column = key.isEmpty ? 0 : 3 + TextWidth.of(key)
-            if row < body.upperBound { canvas.put(key, .key, column: 1, row: row) }
-            let lines = text.isEmpty ? [""] : TextWidth.wrap(text, canvas.size.columns - column)
-            for line in lines where row < body.upperBound {
-                canvas.put(line, role, column: column, row: row)
-                row += 1
-            }
-        }
+        return paragraphs
     }
 
 }

@@ -46,21 +46,28 @@ extension Mutation {
             request: editedParameter,
             readBlastRadius: { _, _ in BlastRadius { _ in ["The new value applies at once."] } },
             perform: { context throws(EndpointError) in
-                let endpoint = try context.endpoint.configuring
-                let storedParameter = try await editedParameter.stored(endpoint)
-                guard storedParameter?.hidingPasswords.value == shown,
-                    let value = editedParameter.value.restoringPasswords(shown: shown, stored: storedParameter?.value)
-                else { throw .notBegun("the change", reason: "the parameter has changed on the broker; open it again") }
-                if let vhost = editedParameter.vhost {
-                    let parameter = ParameterInfo(
-                        vhost: vhost, component: editedParameter.component, name: editedParameter.name, value: value)
-                    try await endpoint.setRuntimeParameter(parameter, vhost: vhost)
-                } else {
-                    try await endpoint.set([.globalParameter(GlobalParameter(name: editedParameter.name, value: value))]
-                    )
-                }
+                try await save(editedParameter, shown: shown, at: context)
                 return .accepted
             })
+    }
+
+    /// Writes the parameter with its stored passwords, unless it has changed on the broker since it was shown.
+    private static func save(_ editedParameter: ListedParameter, shown: JSONValue?, at context: BrokerServices)
+        async throws(EndpointError)
+    {
+        let endpoint = try context.endpoint.configuring
+        let storedParameter = try await editedParameter.stored(endpoint)
+        guard storedParameter?.hidingPasswords.value == shown,
+            let value = editedParameter.value.restoringPasswords(shown: shown, stored: storedParameter?.value)
+        else { throw .notBegun("the change", reason: "the parameter has changed on the broker; open it again") }
+        if let vhost = editedParameter.vhost {
+            let parameter = ParameterInfo(
+                vhost: vhost, component: editedParameter.component, name: editedParameter.name, value: value)
+            try await endpoint.setRuntimeParameter(parameter, vhost: vhost)
+        } else {
+            try await endpoint.set([.globalParameter(GlobalParameter(name: editedParameter.name, value: value))]
+            )
+        }
     }
 
     static func clearParameter(_ parameter: ListedParameter) -> Mutation {
@@ -70,16 +77,7 @@ extension Mutation {
             changes: [.clearParameter(parameter.id, component: parameter.component)],
             logged: ["component": .string(parameter.component)],
             readBlastRadius: { endpoint, _ throws(EndpointError) in
-                guard let storedParameter = try await parameter.stored(endpoint) else {
-                    throw .notFound("parameter '\(parameter.name)'")
-                }
-                if parameter.component == ParameterInfo.operatorPolicyComponent {
-                    return try await .clearing(policy: parameter.id, isOperator: true, at: endpoint)
-                }
-                let sentences = [
-                    effect(ofClearing: parameter.component), "Its value: \(storedParameter.hidingPasswords.value)",
-                ]
-                return BlastRadius { _ in sentences }
+                try await radius(ofClearing: parameter, at: endpoint)
             },
             perform: { context throws(EndpointError) in
                 let endpoint = try context.endpoint.configuring
@@ -91,6 +89,21 @@ extension Mutation {
                 return .accepted
             },
             evidence: .targetIsGone, removes: parameter.ref)
+    }
+
+    private static func radius(ofClearing parameter: ListedParameter, at endpoint: any Inspecting)
+        async throws(EndpointError) -> BlastRadius
+    {
+        guard let storedParameter = try await parameter.stored(endpoint) else {
+            throw .notFound("parameter '\(parameter.name)'")
+        }
+        if parameter.component == ParameterInfo.operatorPolicyComponent {
+            return try await .clearing(policy: parameter.id, isOperator: true, at: endpoint)
+        }
+        let sentences = [
+            effect(ofClearing: parameter.component), "Its value: \(storedParameter.hidingPasswords.value)",
+        ]
+        return BlastRadius { _ in sentences }
     }
 
     private static func effect(ofClearing component: String) -> String {
@@ -107,19 +120,9 @@ extension Form {
     /// Adds a parameter, or changes the value of an existing one.
     static func parameter(_ existingParameter: ListedParameter?, _ state: any PanelContext) -> Form {
         let listedParameters = state.monitor[.parameters].value ?? []
-        let plugins = ["shovel", "federation-upstream", "federation-upstream-set"]
-        let components =
-            [ListedParameter.global, ParameterInfo.limitsComponent, ParameterInfo.operatorPolicyComponent]
-            + (state.monitor.capabilities?.product == .warren ? [] : plugins)
-        let identity: [Field] = [
-            .text(.name),
-            .suggestion(.component, ListedParameter.global).completing(.fixed(components))
-                .hint("use 'global' for a broker-wide parameter (no vhost)"),
-            .vhost(state.pageRequest.vhost ?? "/"),
-        ]
         return Form(
             existingParameter.map { "Edit \($0.ref.noun) \($0.name)" } ?? "Add a parameter", verb: "Set",
-            fields: (existingParameter == nil ? identity : []) + [
+            fields: (existingParameter == nil ? identityFields(state) : []) + [
                 .text(.value, existingParameter?.value.json ?? "").hint(
                     "JSON, such as {\"uri\":\"amqp://user:***@host\"}"),
                 .secret(.password).hint("replaces every ***; empty keeps the stored passwords"),
@@ -127,22 +130,42 @@ extension Form {
         ) { fields throws(Problem) in
             var parameter =
                 if let existingParameter { existingParameter } else { try newParameter(fields, listedParameters) }
-            let password = fields[.password].text
-            guard let value = try? JSONDecoder().decode(JSONValue.self, from: Data(fields[.value].text.utf8)) else {
-                throw Problem(.value, "this is not JSON; a string requires quotation marks")
-            }
-            parameter.value = password.isEmpty ? value : value.filling(password: password)
-            if !password.isEmpty, parameter.value == value {
-                throw Problem(.value, "write *** where the password belongs")
-            }
-            guard
-                parameter.value.restoringPasswords(shown: existingParameter?.value, stored: existingParameter?.value)
-                    != nil
-            else {
-                throw Problem(.password, "a new or changed address has ***: type its password here")
-            }
+            parameter.value = try checkedValue(from: fields, shown: existingParameter?.value)
             return .setParameter(parameter, shown: existingParameter?.value)
         }
+    }
+
+    /// The fields that name a new parameter.
+    private static func identityFields(_ state: any PanelContext) -> [Field] {
+        let plugins = ["shovel", "federation-upstream", "federation-upstream-set"]
+        let components =
+            [ListedParameter.global, ParameterInfo.limitsComponent, ParameterInfo.operatorPolicyComponent]
+            + (state.monitor.capabilities?.product == .warren ? [] : plugins)
+        return [
+            .text(.name),
+            .suggestion(.component, ListedParameter.global).completing(.fixed(components))
+                .hint("use 'global' for a broker-wide parameter (no vhost)"),
+            .vhost(state.pageRequest.vhost ?? "/"),
+        ]
+    }
+
+    /// The typed JSON, with the typed password in place of every `***`.
+    private static func checkedValue(from fields: [Field], shown: JSONValue?) throws(Problem) -> JSONValue {
+        let password = fields[.password].text
+        guard let value = try? JSONDecoder().decode(JSONValue.self, from: Data(fields[.value].text.utf8)) else {
+            throw Problem(.value, "this is not JSON; a string requires quotation marks")
+        }
+        let filledValue = password.isEmpty ? value : value.filling(password: password)
+        if !password.isEmpty, filledValue == value {
+            throw Problem(.value, "write *** where the password belongs")
+        }
+        guard
+            filledValue.restoringPasswords(shown: shown, stored: shown)
+                != nil
+        else {
+            throw Problem(.password, "a new or changed address has ***: type its password here")
+        }
+        return filledValue
     }
 
     private static func newParameter(_ fields: [Field], _ listedParameters: [ListedParameter]) throws(Problem)

@@ -10,6 +10,9 @@ extension ObjectDetail {
     /// The maximum number of queues, and of exchanges, that are listed. The others are counted.
     private static let maxListed = 500
 
+    /// The columns of the panel that the border, its padding and the indentation of a row take.
+    private static let marginWidth = 6
+
     /// Describes a user's rights in a vhost. If `isWhole` is true, it also lists the queues and exchanges.
     init(rightsOf cell: PermissionCell, isWhole: Bool, _ state: any PanelContext) {
         self.init()
@@ -25,13 +28,19 @@ extension ObjectDetail {
         add("consume, bind from", NameRule(permission.read).words())
         add("management", cell.user.managementWords)
         add(topics: cell)
-        guard isWhole else { return }
+        if isWhole { addObjects(under: permission, of: cell, state) }
+    }
+
+    /// Adds the queues and exchanges, with what the permission allows for each.
+    private mutating func addObjects(
+        under permission: PermissionInfo, of cell: PermissionCell, _ state: any PanelContext
+    ) {
         guard let detail = state.monitor.detail.value, detail.target == .permission(permission) else {
             head("QUEUES AND EXCHANGES")
             lines.append(.row(state.monitor.detail.error?.message ?? "Loading …", .dim, nil))
             return
         }
-        let width = state.panelSize.columns - 6
+        let width = state.panelSize.columns - Self.marginWidth
         let queues = detail.rights.filter(\.isQueue)
         let exchanges = detail.rights.filter { !$0.isQueue }
         add(
@@ -66,7 +75,7 @@ extension ObjectDetail {
 
     /// Adds a table with a row for each object. Those that the user may use come first.
     private mutating func add(
-        _ objects: [ObjectRights], _ title: String, _ columns: [(String, ObjectRights.Operation)],
+        _ objects: [ObjectRights], _ title: String, _ columns: [(heading: String, operation: ObjectRights.Operation)],
         _ cell: PermissionCell, _ width: Int
     ) {
         let usableObjects = objects.filter(\.allowsAny)
@@ -80,11 +89,11 @@ extension ObjectDetail {
                 + cells.map { TextWidth.padRight(TextWidth.cutEnd($0, cellWidth - 1), cellWidth) }.joined()
         }
         let counts = "\(title) \(usableObjects.count.grouped) of \(objects.count.grouped) usable"
-        head(line(counts, nameWidth + 2, columns.map(\.0)))
+        head(line(counts, nameWidth + 2, columns.map(\.heading)))
         let topics = cell.topics
         for object in listedObjects {
             let topic = object.isTopic ? topics.first { $0.exchange.exact == object.name.exact } : nil
-            let cells = columns.map { Self.word(object, $1, topic) }
+            let cells = columns.map { Self.word(object, $0.operation, topic) }
             let id = ObjectID(vhost: cell.vhost, name: object.name)
             lines.append(
                 .row(

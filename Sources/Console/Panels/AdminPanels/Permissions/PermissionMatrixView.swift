@@ -17,10 +17,7 @@ enum PermissionMatrixView {
         let nameWidth = min(longestUser, area.columns / 3)
         let vhosts = state.matrixVhosts
         let matrixWidth = max(1, area.columns - nameWidth - 3)
-        let longestVhost = vhosts.reduce(7) { max($0, TextWidth.of($1)) }
-        let widthForVhostName = min(longestVhost, 20) + 2
-        let equalShare = min(56, matrixWidth / max(1, vhosts.count))
-        let cellWidth = min(matrixWidth, max(widthForVhostName, equalShare))
+        let cellWidth = cellWidth(for: vhosts, in: matrixWidth)
         let columnsPerPage = matrixWidth / cellWidth
         let selectedColumn = vhosts.firstIndex { $0.exact == state.selectedMatrixVhost.exact } ?? 0
         // Scroll the columns a whole page at a time, so that they stay in place while the selection moves.
@@ -52,12 +49,30 @@ enum PermissionMatrixView {
                 }
             }
         }
+        drawBorderNotes(
+            list, visibleColumns: firstColumn..<firstColumn + visibleVhosts.count, of: vhosts.count, state, &canvas)
+    }
+
+    /// Writes the legend into the border, and which vhosts are visible if they do not all fit.
+    private static func drawBorderNotes(
+        _ list: ObjectList, visibleColumns: Range<Int>, of vhostCount: Int, _ state: any PanelContext,
+        _ canvas: inout Canvas
+    ) {
         let box = state.listLayout.box
-        if visibleVhosts.count < vhosts.count {
+        if visibleColumns.count < vhostCount {
             canvas.putInCorner(
-                ["vhosts \(firstColumn + 1)-\(firstColumn + visibleVhosts.count) of \(vhosts.count) ←→"], .key, of: box)
+                ["vhosts \(visibleColumns.lowerBound + 1)-\(visibleColumns.upperBound) of \(vhostCount) ←→"], .key,
+                of: box)
         }
         if !list.rows.isEmpty { canvas.putInBorder([(legend, .dim)], column: 2, row: box.endRow - 1, of: box) }
+    }
+
+    /// An equal share of the matrix, widened if a vhost's name would not fit.
+    private static func cellWidth(for vhosts: [String], in matrixWidth: Int) -> Int {
+        let longestVhost = vhosts.reduce(7) { max($0, TextWidth.of($1)) }
+        let widthForVhostName = min(longestVhost, 20) + 2
+        let equalShare = min(56, matrixWidth / max(1, vhosts.count))
+        return min(matrixWidth, max(widthForVhostName, equalShare))
     }
 
     private static func text(_ cell: PermissionCell, isWide: Bool) -> String {

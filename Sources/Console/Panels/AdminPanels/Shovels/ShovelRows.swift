@@ -105,6 +105,11 @@ extension ObjectDetail {
         add("pending", shovel.pending.map(\.grouped))
         if let remaining = shovel.remaining { add("left to move", remaining.grouped) }
         add("ack mode", shovel.ackMode)
+        addEnds(of: shovel)
+        addDefinition(of: shovel)
+    }
+
+    private mutating func addEnds(of shovel: ShovelInfo) {
         for (title, end) in [("SOURCE", shovel.source), ("DESTINATION", shovel.destination)] {
             head(title)
             add("broker", end.uri)
@@ -113,6 +118,9 @@ extension ObjectDetail {
             ]
             for case (let label, let value?) in fields { add(label, value) }
         }
+    }
+
+    private mutating func addDefinition(of shovel: ShovelInfo) {
         guard let definition = shovel.definition else {
             head("DEFINITION")
             let reason = shovel.vhost == nil ? "in the node's advanced.config" : "requires the policymaker tag"

@@ -188,9 +188,19 @@ extension Form {
     {
         let name = existingUser?.name ?? fields[.name].text
         if existingUser == nil { try check(newName: name, field: .name, of: "user", taken: takenNames) }
+        let password = try passwordChange(fields, existingUser)
+        let tags = tags(fields[.tags].text)
+        return UserChange(
+            name: name, isNew: existingUser == nil, password: password, tags: tags,
+            keepsTags: tags == existingUser?.tags,
+            limits: try LimitChanges(fields, ListedUser.limitNames, of: name, known: existingUser?.limits ?? [:]))
+    }
+
+    private static func passwordChange(_ fields: [Field], _ existingUser: ListedUser?) throws(Problem)
+        -> UserChange.Password
+    {
         let typedPassword = fields[.password].text
         let wantsNoPassword = fields[.noPassword].isOn
-        let password: UserChange.Password
         if !typedPassword.isEmpty {
             guard typedPassword == fields[.passwordAgain].text else {
                 throw Problem(.passwordAgain, "type the same password again")
@@ -198,18 +208,13 @@ extension Form {
             guard !wantsNoPassword else {
                 throw Problem(.noPassword, "switch this off, or clear the password field")
             }
-            password = .new(typedPassword)
-        } else if let existingUser, wantsNoPassword == !existingUser.hasPassword {
-            // The user has neither typed a password nor changed the "no password" switch.
-            password = .kept
-        } else {
-            guard wantsNoPassword else { throw Problem(.password, "type a password, or switch on \"no password\"") }
-            password = .removed
+            return .new(typedPassword)
         }
-        let tags = tags(fields[.tags].text)
-        return UserChange(
-            name: name, isNew: existingUser == nil, password: password, tags: tags,
-            keepsTags: tags == existingUser?.tags,
-            limits: try LimitChanges(fields, ListedUser.limitNames, of: name, known: existingUser?.limits ?? [:]))
+        if let existingUser, wantsNoPassword == !existingUser.hasPassword {
+            // The user has neither typed a password nor changed the "no password" switch.
+            return .kept
+        }
+        guard wantsNoPassword else { throw Problem(.password, "type a password, or switch on \"no password\"") }
+        return .removed
     }
 }

@@ -143,13 +143,7 @@ extension Form {
         let currentType = existingVhost?.info.defaultQueueType.flatMap { $0.isEmpty ? nil : $0 }
         let typeNames = (broker?.queueTypes.map(\.rawValue) ?? []) + [currentType].compactMap { $0 }
         if let broker, broker.hasDefaultQueueType {
-            // A default type cannot be unset over HTTP, so "broker's default" is offered only while no type is set.
-            let type = existingVhost?.info.defaultQueueType
-            let types = broker.queueTypes.map(\.rawValue)
-            let extraChoices = types.contains(type ?? "") ? [] : [type ?? "broker's default"]
-            fields.append(
-                .choice(.queueType, extraChoices + types, type)
-                    .hint("for queues that are declared without a type from now on"))
+            fields.append(queueTypeField(current: existingVhost?.info.defaultQueueType, broker))
         }
         return Form(
             existingVhost.map { "Edit vhost \($0.info.name)" } ?? "Add a vhost",
@@ -172,5 +166,13 @@ extension Form {
             let changesMetadata = canEditMetadata && metadata != originalMetadata
             return .setVhost(name, changesMetadata ? metadata : nil, limits, isNew: existingVhost == nil)
         }
+    }
+
+    private static func queueTypeField(current type: String?, _ broker: EndpointCapabilities) -> Field {
+        // A default type cannot be unset over HTTP, so "broker's default" is offered only while no type is set.
+        let types = broker.queueTypes.map(\.rawValue)
+        let extraChoices = types.contains(type ?? "") ? [] : [type ?? "broker's default"]
+        return .choice(.queueType, extraChoices + types, type)
+            .hint("for queues that are declared without a type from now on")
     }
 }

@@ -88,18 +88,24 @@ extension ObjectDetail {
         add("received", traffic(connection.received))
         add("sent", traffic(connection.sent))
         add("sends waiting", connection.sendPending.map(\.grouped))
-        let ownChannels = channels.filter { $0.connectionName == connection.name }
-        if !ownChannels.isEmpty {
-            head("CHANNELS")
-            for channel in ownChannels {
-                let mode = ChannelRows.mode(channel)
-                let unacked = Figures.count(channel.messagesUnacknowledged)
-                lines.append(
-                    .row(
-                        "(\(channel.number ?? 0))  \(mode)  unacked \(unacked)  prefetch \(channel.prefetchCount ?? 0)",
-                        .text, Link(opens: .channel(channel.name))))
-            }
+        addChannels(channels.filter { $0.connectionName == connection.name })
+        addClientProperties(of: connection)
+    }
+
+    private mutating func addChannels(_ channels: [ChannelInfo]) {
+        guard !channels.isEmpty else { return }
+        head("CHANNELS")
+        for channel in channels {
+            let mode = ChannelRows.mode(channel)
+            let unacked = Figures.count(channel.messagesUnacknowledged)
+            lines.append(
+                .row(
+                    "(\(channel.number ?? 0))  \(mode)  unacked \(unacked)  prefetch \(channel.prefetchCount ?? 0)",
+                    .text, Link(opens: .channel(channel.name))))
         }
+    }
+
+    private mutating func addClientProperties(of connection: ConnectionInfo) {
         var properties = connection.clientProperties
         let capabilities = properties.removeValue(forKey: "capabilities")
         add(arguments: properties, "CLIENT PROPERTIES")

@@ -36,17 +36,17 @@ private struct SessionLines {
         addressWidth = min(56, max(12, state.panelSize.columns / 2 - 10))
         let detail = state.monitor.detail.value.flatMap { $0.target == .sessions(connection.name) ? $0 : nil }
         if let endpoint = state.monitor.capabilities, !endpoint.listsSessions {
-            note("\(endpoint.productTitle) does not list them; RabbitMQ 4.1 and later do")
+            showNote("\(endpoint.productTitle) does not list them; RabbitMQ 4.1 and later do")
         } else if let error = state.monitor.detail.error {
-            note(error.message, .critical)
+            showNote(error.message, .critical)
         } else if let sessions = detail?.sessions, !sessions.isEmpty {
             for session in sessions { add(session) }
         } else {
-            note(detail == nil ? "loading …" : "the client has not opened a session")
+            showNote(detail == nil ? "loading …" : "the client has not opened a session")
         }
     }
 
-    private mutating func note(_ text: String, _ role: ThemeRole = .dim) {
+    private mutating func showNote(_ text: String, _ role: ThemeRole = .dim) {
         lines = [.head("SESSIONS"), .row(text, role, nil)]
     }
 

@@ -92,21 +92,13 @@ extension ObjectDetail {
     init(_ consumer: ListedConsumer) {
         self.init()
         let info = consumer.info
-        let details = consumer.info.channelDetails
-        let role: ThemeRole = consumer.isBlocked ? .warning : .text
         title = [consumer.client ?? info.consumerTag, info.queue?.name].compactMap { $0 }.joined(separator: " on ")
-        let links: [(ObjectRef?, String?)] = [
-            (info.queue.map(ObjectRef.queue), nil), (details?.name.map(ObjectRef.channel), consumer.channel?.title),
-            (details?.connectionName.map(ObjectRef.connection), consumer.client),
-        ]
-        for case (let ref?, let name) in links {
-            lines.append(.row("\(ref.noun) \(name ?? ref.name)", .text, Link(opens: ref)))
-        }
+        addLinks(of: consumer)
         head("CONSUMER")
         add("client", consumer.client)
         add("tag", info.consumerTag)
         add("vhost", info.queue?.vhost)
-        add("user", details?.user)
+        add("user", info.channelDetails?.user)
         add("ack mode", consumer.ackMode)
         add(
             "prefetch",
@@ -114,6 +106,23 @@ extension ObjectDetail {
         )
         add("exclusive", flag: info.exclusive)
         add("state", info.activityStatus)
+        addChannelFigures(of: consumer)
+    }
+
+    private mutating func addLinks(of consumer: ListedConsumer) {
+        let info = consumer.info
+        let details = consumer.info.channelDetails
+        let links: [(ObjectRef?, String?)] = [
+            (info.queue.map(ObjectRef.queue), nil), (details?.name.map(ObjectRef.channel), consumer.channel?.title),
+            (details?.connectionName.map(ObjectRef.connection), consumer.client),
+        ]
+        for case (let ref?, let name) in links {
+            lines.append(.row("\(ref.noun) \(name ?? ref.name)", .text, Link(opens: ref)))
+        }
+    }
+
+    private mutating func addChannelFigures(of consumer: ListedConsumer) {
+        let role: ThemeRole = consumer.isBlocked ? .warning : .text
         head("ITS CHANNEL")
         add("unacknowledged", consumer.unacked.map(\.grouped), role)
         add("no ack for", ConsumerRows.waitText(consumer), role)

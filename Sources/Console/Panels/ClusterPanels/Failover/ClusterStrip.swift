@@ -59,6 +59,10 @@ enum ClusterStrip {
         }
         guard split < size.columns else { return }
         let sideArea = Rect(column: split, row: 0, columns: size.columns - split, rows: size.rows)
+        drawProbeOrEvidence(state, in: sideArea, &canvas)
+    }
+
+    private static func drawProbeOrEvidence(_ state: any PanelContext, in area: Rect, _ canvas: inout Canvas) {
         if let probe = state.monitor.probe {
             let note: String? =
                 if probe.hasEnded {
@@ -68,11 +72,11 @@ enum ClusterStrip {
                 } else {
                     nil
                 }
-            canvas.draw(TitledBox("Probe: confirms through each node", note: note), in: sideArea) {
+            canvas.draw(TitledBox("Probe: confirms through each node", note: note), in: area) {
                 drawProbe(probe, state, &$0)
             }
         } else {
-            canvas.draw(TitledBox("Evidence"), in: sideArea) { drawEvidence(cluster, state, &$0) }
+            canvas.draw(TitledBox("Evidence"), in: area) { drawEvidence(state.monitor.cluster, state, &$0) }
         }
     }
 
@@ -90,13 +94,8 @@ enum ClusterStrip {
             canvas.put(name, .header, column: firstPeerColumn + index * columnWidth, row: 0)
             canvas.put(name, node.state.role, column: 0, row: index + 1)
             let contact = cluster.contacts[node.name]
-            let (answer, role): (String, ThemeRole) =
-                switch contact?.heartbeat {
-                case .answers?: ("yes, \(FailoverWords.span(contact?.replyTime ?? 0))", .text)
-                case let other?: (other.rawValue, .critical)
-                case nil: ("not asked", .dim)
-                }
-            canvas.put(answer, role, column: columnWidth, row: index + 1)
+            let answer = heartbeatText(of: node, in: cluster)
+            canvas.put(answer.text, answer.role, column: columnWidth, row: index + 1)
             for (column, other) in cluster.nodes.enumerated() {
                 let reachesOther = contact?.reaches[other.name]
                 let reachText = reachesOther.map { $0 ? "yes" : "no" } ?? Figures.notProvided
@@ -108,6 +107,16 @@ enum ClusterStrip {
         }
         let (text, role) = summary(cluster)
         put(names.fit(text, 0), role, 0, canvas.size.rows - 1, &canvas)
+    }
+
+    /// Whether the node answers this console, and how fast.
+    private static func heartbeatText(of node: ClusterNode, in cluster: Cluster) -> Phrase {
+        let contact = cluster.contacts[node.name]
+        return switch contact?.heartbeat {
+        case .answers?: ("yes, \(FailoverWords.span(contact?.replyTime ?? 0))", .text)
+        case let other?: (other.rawValue, .critical)
+        case nil: ("not asked", .dim)
+        }
     }
 
     private static func summary(_ cluster: Cluster) -> (String, ThemeRole) {
@@ -124,11 +133,21 @@ enum ClusterStrip {
     }
 
     private static func drawEvidence(_ cluster: Cluster, _ state: any PanelContext, _ canvas: inout Canvas) {
-        let troubledNodes = cluster.nodes.filter { !$0.evidence.isEmpty || $0.state != .running }
         guard !cluster.isOutOfContact else {
             return FailoverView.put(
                 "No node answers this console. They may all be down, or the network to them.", .critical, &canvas)
         }
+        let texts = evidenceTexts(cluster, state)
+        var row = 0
+        for (text, role) in texts where row < canvas.size.rows {
+            let words = RowDescription(text: state.nodeNames.fit(text, 0), role: role)
+            words.draw(in: Rect(canvas.size).below(row), &canvas)
+            row += words.lines(width: canvas.size.columns, limit: canvas.size.rows).count
+        }
+    }
+
+    private static func evidenceTexts(_ cluster: Cluster, _ state: any PanelContext) -> [Phrase] {
+        let troubledNodes = cluster.nodes.filter { !$0.evidence.isEmpty || $0.state != .running }
         var texts: [Phrase] = troubledNodes.map {
             ("\(state.brief($0))" + ($0.evidence.isEmpty ? "." : ": it \($0.evidence)."), $0.state.role)
         }
@@ -144,12 +163,7 @@ enum ClusterStrip {
         if !state.monitor.hasMemberReports, troubledNodes.isEmpty {
             texts.append(("No quorum queue reports its members, so a partition takes longer to show.", .dim))
         }
-        var row = 0
-        for (text, role) in texts where row < canvas.size.rows {
-            let words = RowDescription(text: state.nodeNames.fit(text, 0), role: role)
-            words.draw(in: Rect(canvas.size).below(row), &canvas)
-            row += words.lines(width: canvas.size.columns, limit: canvas.size.rows).count
-        }
+        return texts
     }
 
     private static func drawProbe(_ probe: ProbeReading, _ state: any PanelContext, _ canvas: inout Canvas) {
@@ -190,14 +204,21 @@ enum ClusterStrip {
                     } else { ("▅", .confirm) }
                 canvas.put(cell.text, cell.role, column: labelWidth + index, row: row)
             }
-            let (word, role): (String, ThemeRole) =
-                switch node.shownOutage(until: probe.end) {
-                case (let length, isOver: true)?: (FailoverWords.span(length), .warning)
-                case (let length, isOver: false)?: (FailoverWords.lasting(length), .critical)
-                case nil: ("none", .good)
-                }
-            canvas.put(word, role, endingAt: size.columns, row: row)
+            let longest = longestOutage(of: node, in: probe)
+            canvas.put(longest.text, longest.role, endingAt: size.columns, row: row)
         }
+        drawProbeTotals(probe, state, &canvas)
+    }
+
+    private static func longestOutage(of node: ProbeReading.Line, in probe: ProbeReading) -> Phrase {
+        switch node.shownOutage(until: probe.end) {
+        case (let length, isOver: true)?: (FailoverWords.span(length), .warning)
+        case (let length, isOver: false)?: (FailoverWords.lasting(length), .critical)
+        case nil: ("none", .good)
+        }
+    }
+
+    private static func drawProbeTotals(_ probe: ProbeReading, _ state: any PanelContext, _ canvas: inout Canvas) {
         let trouble =
             probe.failure ?? probe.nodes.lazy.compactMap { node in node.trouble.map { "\(node.name): \($0)" } }.first
         canvas.put(
@@ -206,8 +227,8 @@ enum ClusterStrip {
                 ("lost \(probe.lost.grouped)", probe.lost > 0 ? .critical : .good),
                 ("overdue \(probe.awaited.grouped)", probe.awaited > 0 ? .warning : .dim),
                 ("delivered twice \(probe.duplicated.grouped)", probe.duplicated > 0 ? .warning : .text),
-                (names.fit(trouble ?? "", 0), .warning),
-            ], column: 0, row: size.rows - 1, end: size.columns)
+                (state.nodeNames.fit(trouble ?? "", 0), .warning),
+            ], column: 0, row: canvas.size.rows - 1, end: canvas.size.columns)
     }
 }
 

@@ -94,12 +94,7 @@ enum FailoverEventsView {
         if isSelected { canvas.put(">", .key, column: 0, row: row) }
         canvas.put(offset, .dim, endingAt: isNarrow ? 8 : 9, row: row)
         let subjectColumn = isNarrow ? 9 : 10
-        let subjectWidth =
-            switch width {
-            case ..<50: 10
-            case ..<100: 15
-            default: 24
-            }
+        let subjectWidth = subjectWidth(in: width)
         let names = state.nodeNames
         canvas.put(
             TextWidth.cutMiddle(names.fit(event.subject, subjectWidth), subjectWidth), .text, column: subjectColumn,
@@ -113,6 +108,14 @@ enum FailoverEventsView {
             row: row)
         if isSelected {
             canvas.restyle(Rect(column: 0, row: row, columns: width, rows: 1), .selection)
+        }
+    }
+
+    private static func subjectWidth(in width: Int) -> Int {
+        switch width {
+        case ..<50: 10
+        case ..<100: 15
+        default: 24
         }
     }
 }

@@ -96,22 +96,28 @@ struct FailoverLayout: Hashable, Sendable {
         events = eventsBox?.inset(columns: 1, rows: 1) ?? area(lowerRows)
         replicas = split < columns ? area(lowerRows, from: split) : nil
 
-        let labelWidth =
-            switch columns {
-            case ..<50: 10
-            case ..<70: 13
-            case ..<110: 18
-            case ..<170: 26
-            default: 34
-            }
-        let wordWidth =
-            switch columns {
-            case ..<50: 8
-            case ..<110: 12
-            default: 16
-            }
+        let labelWidth = Self.labelWidth(in: columns)
+        let wordWidth = Self.wordWidth(in: columns)
         label = margin..<margin + labelWidth
         words = columns - margin - wordWidth..<columns - margin
         cells = label.upperBound + 1..<max(label.upperBound + 2, words.lowerBound - 1)
+    }
+
+    private static func labelWidth(in columns: Int) -> Int {
+        switch columns {
+        case ..<50: 10
+        case ..<70: 13
+        case ..<110: 18
+        case ..<170: 26
+        default: 34
+        }
+    }
+
+    private static func wordWidth(in columns: Int) -> Int {
+        switch columns {
+        case ..<50: 8
+        case ..<110: 12
+        default: 16
+        }
     }
 }

@@ -179,6 +179,10 @@ package struct FailoverPanel: BackgroundPanel {
             frozen = nil
             hasExpired = true
         }
+        freezeIfDue(recording)
+    }
+
+    private mutating func freezeIfDue(_ recording: ClusterLog) {
         // A log that is built from polls has no confirms to keep, so it is not frozen.
         guard frozen == nil, !recording.isPolled, let incident = dueIncident(recording),
             recording.now - incident.at > FailoverWindow.after
@@ -195,7 +199,11 @@ package struct FailoverPanel: BackgroundPanel {
         let recording = monitor.clusterLog
         frozen = nil
         rest = nil
-        hasExpired = recording.incidents.last.map { recording.now - $0.at > Self.pastIncidentMilliseconds } == true
+        if let incident = recording.incidents.last {
+            hasExpired = recording.now - incident.at > Self.pastIncidentMilliseconds
+        } else {
+            hasExpired = false
+        }
     }
 
     // MARK: Time

@@ -14,6 +14,21 @@ extension FailoverView {
         _ rows: [FailoverPanel.Row], hidden: Int, _ timeline: FailoverTimeline, _ layout: FailoverLayout,
         _ state: any PanelContext, row: Int, _ canvas: inout Canvas
     ) {
+        let text = queueHeading(rows, timeline, state)
+        let columns = canvas.size.columns
+        if layout.timelineBox != nil {
+            let line = "├" + String(repeating: "─", count: max(0, columns - 2)) + "┤"
+            canvas.put(line, state.failover.part == .queues ? .focusBorder : .border, column: 0, row: row)
+        }
+        let start = layout.timelineBox == nil ? 0 : 2
+        let textEnd = start + canvas.put(" \(TextWidth.cutEnd(text, columns - 6)) ", .header, column: start, row: row)
+        let note = hidden > 0 ? " \(hidden) not shown " : ""
+        if textEnd + TextWidth.of(note) + 2 < columns { canvas.put(note, .dim, endingAt: columns - 2, row: row) }
+    }
+
+    private static func queueHeading(
+        _ rows: [FailoverPanel.Row], _ timeline: FailoverTimeline, _ state: any PanelContext
+    ) -> String {
         let watchedCount = rows.count(where: \.isWatched)
         let measuresConfirms = timeline.queues.contains(where: \.isMeasured)
         let isPolled = !state.monitor.recordsTimeline
@@ -27,15 +42,7 @@ extension FailoverView {
         if isPolled, !measuresConfirms, state.monitor.probe?.hasEnded != false, state.refusal(of: .probe) == nil {
             text = "confirms are not measured; \(state.keyName(of: .probe)) starts a probe"
         }
-        let columns = canvas.size.columns
-        if layout.timelineBox != nil {
-            let line = "├" + String(repeating: "─", count: max(0, columns - 2)) + "┤"
-            canvas.put(line, state.failover.part == .queues ? .focusBorder : .border, column: 0, row: row)
-        }
-        let start = layout.timelineBox == nil ? 0 : 2
-        let textEnd = start + canvas.put(" \(TextWidth.cutEnd(text, columns - 6)) ", .header, column: start, row: row)
-        let note = hidden > 0 ? " \(hidden) not shown " : ""
-        if textEnd + TextWidth.of(note) + 2 < columns { canvas.put(note, .dim, endingAt: columns - 2, row: row) }
+        return text
     }
 
     static func drawQueues(
@@ -118,15 +125,7 @@ extension FailoverView {
         }
         let leaderlessCells = queue.leaderless.indices.filter { queue.leaderless[$0] == true }
         if queue.isMeasured {
-            let values = queue.confirms.map { $0.map { Double($0) * 1_000 / window.cell } }
-            // Leave 20% headroom above the bars, so that the charts of adjacent queues do not touch.
-            let chart = FilledChart(
-                values, state.showsOldFigures ? .stale : .confirm,
-                top: FilledChart.roundTop(of: values.map { $0.map { $0 * 1.2 } }))
-            chart.draw(in: area, &canvas)
-            if area.rows > 2, chart.top > 1 {
-                canvas.put(Figures.scale(chart.top) + "/s", .dim, endingAt: layout.label.upperBound, row: area.row)
-            }
+            drawConfirms(of: queue, window, layout, state, in: area, &canvas)
             // An outage that is shorter than a cell is still marked, in the cell that contains its midpoint.
             let outageMidpoint = queue.outage.gap.map { ($0.from + ($0.to ?? $0.from)) / 2 }
             let shortOutageCell = outageMidpoint.flatMap { window.place(of: $0) }.map { $0..<$0 + 1 }
@@ -141,6 +140,22 @@ extension FailoverView {
         }
         // Mark the time without a leader too, because the confirms of a queue without publishers show no gap.
         if queue.wasDown { mark(leaderlessCells, "×", .critical) }
+    }
+
+    /// Draws the confirms per second as bars, with their scale if there is room.
+    private static func drawConfirms(
+        of queue: FailoverTimeline.QueueLine, _ window: FailoverWindow, _ layout: FailoverLayout,
+        _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
+    ) {
+        let values = queue.confirms.map { $0.map { Double($0) * 1_000 / window.cell } }
+        // Leave 20% headroom above the bars, so that the charts of adjacent queues do not touch.
+        let chart = FilledChart(
+            values, state.showsOldFigures ? .stale : .confirm,
+            top: FilledChart.roundTop(of: values.map { $0.map { $0 * 1.2 } }))
+        chart.draw(in: area, &canvas)
+        if area.rows > 2, chart.top > 1 {
+            canvas.put(Figures.scale(chart.top) + "/s", .dim, endingAt: layout.label.upperBound, row: area.row)
+        }
     }
 
     private static func word(
@@ -158,16 +173,22 @@ extension FailoverView {
         if queue.isInMinority, queue.outage.isOver { return ("minority", .critical) }
         guard queue.isMeasured else { return (FailoverWords.leadership(queue), queue.leadershipRole) }
         if timeline.isLive, queue.outage.isOver {
-            // Confirms per second, over the time that is shown.
-            let confirmCounts = queue.confirms.compactMap { $0 }
-            guard !confirmCounts.isEmpty else { return (Figures.notProvided, .dim) }
-            let seconds = Double(confirmCounts.count) * timeline.window.cell / 1_000
-            return (Figures.rate(confirmCounts.reduce(0.0) { $0 + Double($1) } / seconds) + "/s", .text)
+            return confirmRate(of: queue, timeline)
         }
         let outage = FailoverWords.outage(queue)
         guard let outcome = takeover(of: queue.id, timeline) else { return (outage, queue.outageRole) }
         let combinedText = outcome + (queue.outage.gap == nil ? ", " : " ") + outage
         return (TextWidth.of(combinedText) <= width ? combinedText : outage, queue.outageRole)
+    }
+
+    /// Confirms per second, over the time that is shown.
+    private static func confirmRate(of queue: FailoverTimeline.QueueLine, _ timeline: FailoverTimeline) -> (
+        String, ThemeRole
+    ) {
+        let confirmCounts = queue.confirms.compactMap { $0 }
+        guard !confirmCounts.isEmpty else { return (Figures.notProvided, .dim) }
+        let seconds = Double(confirmCounts.count) * timeline.window.cell / 1_000
+        return (Figures.rate(confirmCounts.reduce(0.0) { $0 + Double($1) } / seconds) + "/s", .text)
     }
 
     /// "promoted" or "elected" if another node has taken over the queue; nil otherwise.

@@ -106,22 +106,23 @@ extension FailoverView {
                 canvas.put(names[line - 1], .text, column: 0, row: line)
                 let placement = placement(of: row.id, state.monitor)
                 for (index, node) in recording.nodes.enumerated() where placement.members.contains(node.name) {
-                    let (word, role): (String, ThemeRole) =
-                        if node.state == .unknown || recording.cluster.isOutOfContact {
-                            ("? unknown", .warning)
-                        } else if !node.state.isServing || !placement.online.contains(node.name) {
-                            ("× offline", .critical)
-                        } else if node.name == placement.leader {
-                            ("● leader", .good)
-                        } else {
-                            ("○ follower", .text)
-                        }
+                    let (word, role) = replicaState(
+                        on: node, isOnline: placement.online.contains(node.name),
+                        isLeader: node.name == placement.leader, recording)
                     canvas.put(
                         word, state.showsOldFigures ? .stale : role, column: firstNodeColumn + index * cellWidth,
                         row: line)
                 }
             }
         }
+    }
+
+    private static func replicaState(on node: ClusterNode, isOnline: Bool, isLeader: Bool, _ recording: ClusterLog)
+        -> Phrase
+    {
+        if node.state == .unknown || recording.cluster.isOutOfContact { return ("? unknown", .warning) }
+        if !node.state.isServing || !isOnline { return ("× offline", .critical) }
+        return isLeader ? ("● leader", .good) : ("○ follower", .text)
     }
 
     /// The nodes of a queue: from the recording, which is fresher, or else from the list of queues.

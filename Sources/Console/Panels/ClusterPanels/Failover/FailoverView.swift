@@ -136,6 +136,13 @@ enum FailoverView {
                 .title
             )
         }
+        return (incidentText(incident, timeline, state, width: width), .title)
+    }
+
+    /// Says what happened to which node, when, and how soon the node came back.
+    private static func incidentText(
+        _ incident: Incident, _ timeline: FailoverTimeline, _ state: any PanelContext, width: Int
+    ) -> String {
         let node = incident.cause.kind == .leaderLost ? incident.cause.subject : incident.cause.node
         let nodeState = state.monitor.clusterLog.nodes.first { $0.name == node }?.state
         let clock = FailoverWords.clock(of: incident, timeline, on: state.clock)
@@ -149,7 +156,7 @@ enum FailoverView {
         let recoveryNote = recoveryEvent.map {
             ", back \($0.notBefore == nil ? "after" : "within") \(FailoverWords.span($0.at - incident.earliest))"
         }
-        return ("\(name) \(incident.verb(nodeState)) \(clock)\(injectorNote)\(recoveryNote ?? "")", .title)
+        return "\(name) \(incident.verb(nodeState)) \(clock)\(injectorNote)\(recoveryNote ?? "")"
     }
 
     /// Describes a failure that began before it could be recorded: the first node, link or queue that is still down or
@@ -213,9 +220,8 @@ enum FailoverView {
     private static func drawRuler(
         _ timeline: FailoverTimeline, _ layout: FailoverLayout, row: Int, _ canvas: inout Canvas
     ) {
-        let window = timeline.window
         canvas.put(
-            TextWidth.cutEnd("\(cellWidth(window.cell))/cell", layout.label.count), .dim,
+            TextWidth.cutEnd("\(cellWidth(timeline.window.cell))/cell", layout.label.count), .dim,
             column: layout.label.lowerBound,
             row: row)
         let isMeasured = timeline.queues.contains(where: \.isMeasured)
@@ -227,6 +233,13 @@ enum FailoverView {
             case (false, false): "NO LEADER"
             }
         canvas.put(title, .header, endingAt: layout.words.upperBound, row: row)
+        drawTicks(timeline, layout, row: row, &canvas)
+    }
+
+    private static func drawTicks(
+        _ timeline: FailoverTimeline, _ layout: FailoverLayout, row: Int, _ canvas: inout Canvas
+    ) {
+        let window = timeline.window
         // Keep the labels ten cells apart.
         let minStep = 10.0 * window.cell
         let steps = [100.0, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, 200_000, 600_000]

@@ -46,15 +46,18 @@ package struct FaultMenu: PanelDialog {
     }
 
     /// All faults for the node, including those that are not possible now.
-    package var choices: [Choice] {
+    package var choices: [Choice] { nodeChoices + cutChoices + slowChoices }
+
+    /// Why the faults that require a running node are not possible; nil if they are.
+    private var downReason: String? { [.crashed, .down, .stopped].contains(node.state) ? "it is down" : nil }
+    private var faultyLinks: [FaultState.Link] { links.filter { $0.between.contains(node.name) && $0.isCutOrSlow } }
+    private var otherNodes: [String] { nodes.map(\.name).filter { $0 != node.name } }
+
+    private var nodeChoices: [Choice] {
         let name = node.name
-        let isDown = [.crashed, .down, .stopped].contains(node.state)
         let isPaused = node.state == .paused
-        let downReason = isDown ? "it is down" : nil
-        let faultyLinks = links.filter { $0.between.contains(name) && $0.isCutOrSlow }
-        let otherNodes = nodes.filter { $0.name != name }.map(\.name)
         let aloneReason = otherNodes.isEmpty ? "there is no other node" : nil
-        var choices = [
+        return [
             Choice(key: "c", words: "crash: kill the process", fault: .node(name, .crash), reason: downReason),
             Choice(
                 key: "w", words: "power loss: crash and lose unsynced data", fault: .node(name, .powerLoss),
@@ -73,26 +76,30 @@ package struct FaultMenu: PanelDialog {
                 reason: faultyLinks.isEmpty ? "its links are ok" : nil),
             Choice(key: "r", words: "restart", fault: .node(name, .restart)),
         ]
-        // The keys 1 to 4 cut the links to the other nodes, in their order. The keys 5 to 8 slow them.
-        for (index, other) in otherNodes.prefix(Self.cutKeys.count).enumerated() {
+    }
+
+    /// The keys 1 to 4 cut or heal the links to the other nodes, in their order.
+    private var cutChoices: [Choice] {
+        zip(Self.cutKeys, otherNodes).map { key, other in
             let link = faultyLinks.first { $0.between.contains(other) }
             let isCut = link?.isCut == true
-            choices.append(
-                Choice(
-                    key: Self.cutKeys[index], words: "\(isCut ? "heal" : "cut") the link to \(other)",
-                    fault: .link(name, other, isCut ? .heal : .cut), reason: isCut ? nil : downReason))
+            return Choice(
+                key: key, words: "\(isCut ? "heal" : "cut") the link to \(other)",
+                fault: .link(node.name, other, isCut ? .heal : .cut), reason: isCut ? nil : downReason)
         }
-        for (index, other) in otherNodes.prefix(Self.slowKeys.count).enumerated() {
+    }
+
+    /// The keys 5 to 8 slow or heal those links.
+    private var slowChoices: [Choice] {
+        zip(Self.slowKeys, otherNodes).map { key, other in
             let link = faultyLinks.first { $0.between.contains(other) }
             let isSlow = (link?.slowMilliseconds ?? 0) > 0
             let words =
                 isSlow ? "heal the link to \(other)" : "slow the link to \(other) by \(LinkFault.slowMilliseconds) ms"
-            choices.append(
-                Choice(
-                    key: Self.slowKeys[index], words: words,
-                    fault: .link(name, other, isSlow ? .heal : .slow), reason: isSlow ? nil : downReason))
+            return Choice(
+                key: key, words: words,
+                fault: .link(node.name, other, isSlow ? .heal : .slow), reason: isSlow ? nil : downReason)
         }
-        return choices
     }
 
     private static let cutKeys: [Key] = ["1", "2", "3", "4"]

@@ -15,6 +15,12 @@ extension ObjectDetail {
         add("release", node.version)
         add("type", node.type)
         add("up for", node.uptime.map { Figures.age(.milliseconds($0)) })
+        addQueueRoles(of: node, context)
+        addConnectivity(of: node, context)
+        addResources(of: node)
+    }
+
+    private mutating func addQueueRoles(of node: NodeInfo, _ context: NodeContext) {
         let roles = context.roles(of: node.name)
         let scope = context.isWhole ? "" : " of those loaded"
         add("leads queues", roles.map { $0.leaders.grouped + scope })
@@ -23,6 +29,9 @@ extension ObjectDetail {
         add(
             "replication lag",
             context.lag(of: node.name).map { $0 == 1 ? "1 entry" : "\($0.grouped) entries" })
+    }
+
+    private mutating func addConnectivity(of node: NodeInfo, _ context: NodeContext) {
         add("links", context.linkWords(of: node), context.faultyLinks(of: node.name)?.first == nil ? .text : .critical)
         if let sides = context.partition {
             add("partition", sides, .critical)
@@ -31,6 +40,9 @@ extension ObjectDetail {
                 "partitioned from", node.partitions.isEmpty ? "none" : node.partitions.joined(separator: ", "),
                 node.partitions.isEmpty ? .text : .critical)
         }
+    }
+
+    private mutating func addResources(of node: NodeInfo) {
         add("memory", Figures.bytes(node.memUsed))
         add("memory limit", Figures.bytes(node.memLimit))
         add("memory alarm", flag: node.memAlarm)
@@ -77,9 +89,19 @@ extension ObjectDetail {
                 "not known",
                 sample.error?.reason ?? (sample.value == nil ? "reading …" : "the broker does not report it"), .dim)
         }
+        let parts = Self.memoryParts(categories: breakdown.categories, binaries: breakdown.binaries)
+        let total = Double(max(1, parts.values.reduce(0, +)))
+        for (name, bytes) in parts.sorted(by: { ($0.value, $0.key) > ($1.value, $1.key) }) {
+            let share = Double(bytes) / total
+            if share >= Self.minMemoryShare { add(name, "\(Figures.bytes(bytes)) (\(Figures.percent(share))%)") }
+        }
+    }
+
+    /// The bytes of each part, by its name on the screen. Message bodies count towards whatever holds them.
+    private static func memoryParts(categories: [String: Int], binaries: [String: Int]) -> [String: Int] {
         var parts: [String: Int] = [:]
-        var unattributedBytes = breakdown.categories["binary"] ?? 0
-        for (category, bytes) in breakdown.binaries.sorted(by: { ($0.value, $0.key) > ($1.value, $1.key) }) {
+        var unattributedBytes = categories["binary"] ?? 0
+        for (category, bytes) in binaries.sorted(by: { ($0.value, $0.key) > ($1.value, $1.key) }) {
             guard let holder = Self.bodyHolders[category] else { continue }
             // Several processes may refer to the same body, so never attribute more bytes than remain of the total.
             let attributedBytes = min(bytes, unattributedBytes)
@@ -87,13 +109,9 @@ extension ObjectDetail {
             unattributedBytes -= attributedBytes
         }
         parts["other bodies"] = unattributedBytes
-        for (category, bytes) in breakdown.categories where category != "binary" {
+        for (category, bytes) in categories where category != "binary" {
             parts[Self.memoryCategories[category] ?? "other", default: 0] += bytes
         }
-        let total = Double(max(1, parts.values.reduce(0, +)))
-        for (name, bytes) in parts.sorted(by: { ($0.value, $0.key) > ($1.value, $1.key) }) {
-            let share = Double(bytes) / total
-            if share >= Self.minMemoryShare { add(name, "\(Figures.bytes(bytes)) (\(Figures.percent(share))%)") }
-        }
+        return parts
     }
 }

@@ -157,6 +157,11 @@ package enum NodeRows {
 /// What a node's row means, in plain words.
 package enum NodeWords {
     package static func text(_ node: NodeInfo, _ context: NodeContext) -> String {
+        stateText(node, context) ?? healthText(node, context)
+    }
+
+    /// Describes a node that is not serving normally; nil for any other node.
+    private static func stateText(_ node: NodeInfo, _ context: NodeContext) -> String? {
         switch context.state(of: node) {
         case .crashed:
             return "crashed: its classic queues are unavailable until it restarts."
@@ -176,8 +181,12 @@ package enum NodeWords {
         case .cutOff:
             return
                 "cut off\(context.partition.map { " (partition: \($0))" } ?? ""): its clients wait and get no confirms."
-        default: break
+        default: return nil
         }
+    }
+
+    /// Describes the most serious problem of a running node, or says that it has none.
+    private static func healthText(_ node: NodeInfo, _ context: NodeContext) -> String {
         if let links = context.faultyLinks(of: node.name), !links.isEmpty {
             return "faulty links: \(links.joined(separator: ", "))."
                 + (context.injectsFaults ? " The fault menu can heal them." : "")
@@ -223,7 +232,8 @@ extension NodeInfo {
 extension MonitorState {
     /// The list of nodes. Nodes that are known only from other responses are added with just their names.
     package var listedNodes: Sample<[NodeInfo]> {
-        let unlistedNodes = cluster.nodes.filter { node in nodes.value?.contains { $0.name == node.name } != true }
+        let listedNames = (nodes.value ?? []).map(\.name)
+        let unlistedNodes = cluster.nodes.filter { !listedNames.contains($0.name) }
         guard cluster.isAsked, !unlistedNodes.isEmpty else { return nodes }
         let allNodes = (nodes.value ?? []) + unlistedNodes.map { NodeInfo(name: $0.name) }
         return Sample(

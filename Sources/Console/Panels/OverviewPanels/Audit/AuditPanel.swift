@@ -41,8 +41,24 @@ package struct AuditPanel: ListPanel {
         }
         let grade = item.grade.map { " The queue's grade is \($0.rawValue)." } ?? ""
         add("\(finding.severity.rawValue.capitalizedFirst): \(finding.loss)\(grade)", finding.severity.role)
-        for (depth, step) in finding.path.steps.enumerated() {
-            let id = ObjectID(vhost: ref.id.vhost, name: step.name)
+        detail.lines += pathLines(of: finding, vhost: ref.id.vhost)
+        detail.head("THE CHANGE")
+        add(finding.remedy)
+        if !finding.changes.isEmpty {
+            let steps = finding.changes.map(\.sentence).joined(separator: " ")
+            add("\(state.keyName(of: .fix)) makes the change, after a confirmation. \(steps)", .dim)
+        }
+        let drill = finding.rule.drill
+        add(
+            "\(state.keyName(of: .showDrill)) opens the drill \(drill.rawValue), which shows the loss.", .dim,
+            opens: .drill(drill))
+        return detail
+    }
+
+    /// The path on which messages are lost, with each step indented under the previous one.
+    private static func pathLines(of finding: Finding, vhost: String) -> [ObjectDetail.Line] {
+        finding.path.steps.enumerated().map { depth, step in
+            let id = ObjectID(vhost: vhost, name: step.name)
             let opens: ObjectRef? =
                 switch step.kind {
                 case .queue: .queue(id)
@@ -55,19 +71,8 @@ package struct AuditPanel: ListPanel {
                 : String(repeating: " ", count: min(depth - 1, 6) * 2 + 1)
                     + "└─\(step.via.isEmpty ? "" : "(\(step.via))")→ "
             let text = arrow + (step.isWeak ? "\(Path.mark) " : "") + step.title
-            detail.lines.append(.row(text, step.isWeak ? finding.severity.role : .dim, opens.map { .init(opens: $0) }))
+            return .row(text, step.isWeak ? finding.severity.role : .dim, opens.map { .init(opens: $0) })
         }
-        detail.head("THE CHANGE")
-        add(finding.remedy)
-        if !finding.changes.isEmpty {
-            let steps = finding.changes.map(\.sentence).joined(separator: " ")
-            add("\(state.keyName(of: .fix)) makes the change, after a confirmation. \(steps)", .dim)
-        }
-        let drill = finding.rule.drill
-        add(
-            "\(state.keyName(of: .showDrill)) opens the drill \(drill.rawValue), which shows the loss.", .dim,
-            opens: .drill(drill))
-        return detail
     }
 
     /// The list, with the broker's grade and the path of the selected finding in its border.

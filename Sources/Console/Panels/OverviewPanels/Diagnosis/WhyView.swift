@@ -102,6 +102,10 @@ struct WhyView {
         let selectedLine = state.isSnapshot ? nil : state.list.detail.line
         ObjectDetailView.draw(
             detail, [top..<detail.lines.count], selected: selectedLine, state, in: TitledBox.inside(area), &canvas)
+        drawChart(below: area, &canvas)
+    }
+
+    private func drawChart(below area: Rect, _ canvas: inout Canvas) {
         guard let chart, chartHeight > 0 else { return }
         let line = Plot.Line(chart.figure.rawValue, chart.values.last ?? nil, chart.figure.role) { count in
             // Stretch or thin out the values to the number of points that the plot requests.

@@ -68,20 +68,26 @@ extension Mutation {
             },
             onlyReads: !isHere, usesAMQP: isHere, job: .drill,
             didEnd: { state, result in
-                let clearRunning = DrillsPanel.change {
-                    $0.reports.running = nil
-                    $0.reports.isStopping = false
-                }
-                guard case .success = result else { return [clearRunning] }
-                guard !state.drills.isStopping else { return [clearRunning, .note("\(title): stopped")] }
-                let verdict =
-                    state.drills.entries.filter { drills.contains($0.drill) }.compactMap(\.report?.verdict).max()
-                    ?? .unfinished
-                let text = "\(drills.count == 1 ? "drill" : "worst result of") \(title): \(verdict.rawValue)"
-                return [
-                    clearRunning,
-                    .status(StatusMessage(outcome: verdict >= .unfinished ? .failed : .accepted, text: text)),
-                ]
+                effectsAfterRunning(drills, title: title, result, state)
             })
+    }
+
+    private static func effectsAfterRunning(
+        _ drills: [Drill], title: String, _ result: Result<MutationResult, EndpointError>, _ state: any PanelContext
+    ) -> [PanelEffect] {
+        let clearRunning = DrillsPanel.change {
+            $0.reports.running = nil
+            $0.reports.isStopping = false
+        }
+        guard case .success = result else { return [clearRunning] }
+        guard !state.drills.isStopping else { return [clearRunning, .note("\(title): stopped")] }
+        let verdict =
+            state.drills.entries.filter { drills.contains($0.drill) }.compactMap(\.report?.verdict).max()
+            ?? .unfinished
+        let text = "\(drills.count == 1 ? "drill" : "worst result of") \(title): \(verdict.rawValue)"
+        return [
+            clearRunning,
+            .status(StatusMessage(outcome: verdict >= .unfinished ? .failed : .accepted, text: text)),
+        ]
     }
 }

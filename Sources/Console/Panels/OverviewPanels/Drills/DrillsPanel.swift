@@ -64,7 +64,8 @@ package struct DrillsPanel: ListPanel, BackgroundPanel {
 
     /// While a drill runs, the preview shows the end of its report.
     package static func preview(_ ref: ObjectRef, _ state: any PanelContext) -> Preview {
-        Preview(detail: detail(ref, state), showsEnd: state.drills[ref]?.report.map { $0.verdict == nil } == true)
+        let isRunning = if let report = state.drills[ref]?.report { report.verdict == nil } else { false }
+        return Preview(detail: detail(ref, state), showsEnd: isRunning)
     }
 }
 

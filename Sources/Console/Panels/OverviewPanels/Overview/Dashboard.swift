@@ -96,14 +96,7 @@ struct Dashboard: Sendable {
     private mutating func addRoutes(_ monitor: MonitorState, _ rows: [QueueRow], _ problems: ShownProblems) {
         let exchanges = monitor.exchanges.value?.items ?? []
         let wiring = monitor.wiring.value
-        let targets = Set(wiring?.bindings.values.joined().map(\.destinationID) ?? [])
-        var rates: [ObjectRef: Double] = [:]
-        var queuePositions: [ObjectRef: Int] = [:]
-        for exchange in exchanges { rates[.exchange(exchange.id)] = exchange.publishIn?.rate }
-        for row in rows where targets.contains(row.id) { rates[.queue(row.id)] = row.inRate }
-        for (position, row) in queues.enumerated() where targets.contains(row.id) {
-            queuePositions[.queue(row.id)] = position
-        }
+        let (rates, queuePositions) = ratesAndPositions(monitor, rows)
         let defaultExchangeBranches = wiring.map(directBranches) ?? [:]
         func branches(_ exchange: ExchangeInfo) -> [Branch]? {
             guard !exchange.name.isEmpty else { return defaultExchangeBranches[exchange.vhost.exact] }
@@ -134,6 +127,23 @@ struct Dashboard: Sendable {
         routes = Self.ordered(routesInUse, name: \.exchange.id) {
             [problems[.exchange($0.exchange.id)].count, Self.magnitude(traffic($0))]
         }
+    }
+
+    /// The incoming rate of each exchange and bound queue, and the position of each bound queue in ``queues``.
+    private func ratesAndPositions(_ monitor: MonitorState, _ rows: [QueueRow]) -> (
+        rates: [ObjectRef: Double], queuePositions: [ObjectRef: Int]
+    ) {
+        let exchanges = monitor.exchanges.value?.items ?? []
+        let wiring = monitor.wiring.value
+        let targets = Set(wiring?.bindings.values.joined().map(\.destinationID) ?? [])
+        var rates: [ObjectRef: Double] = [:]
+        var queuePositions: [ObjectRef: Int] = [:]
+        for exchange in exchanges { rates[.exchange(exchange.id)] = exchange.publishIn?.rate }
+        for row in rows where targets.contains(row.id) { rates[.queue(row.id)] = row.inRate }
+        for (position, row) in queues.enumerated() where targets.contains(row.id) {
+            queuePositions[.queue(row.id)] = position
+        }
+        return (rates, queuePositions)
     }
 
     /// For each vhost, the queues that get messages and have no binding, so that only the default exchange can reach

@@ -51,23 +51,37 @@ package struct DashboardLayout {
         }
         let middleHeight = remainingHeight - topHeight
 
-        let unackedWidth = max(Self.minUnacked, width * 35 / 100)
-        let confirmsWidth = min((width - unackedWidth) / 2, width * 3 / 10)
-        let messagesWidth = width - confirmsWidth - unackedWidth
-        areas[.messages] = Rect(column: 0, row: 0, columns: messagesWidth, rows: topHeight)
-        areas[.confirms] = Rect(column: messagesWidth, row: 0, columns: confirmsWidth, rows: topHeight)
-        areas[.unacked] = Rect(column: messagesWidth + confirmsWidth, row: 0, columns: unackedWidth, rows: topHeight)
+        placeTopBand(width: width, height: topHeight)
         areas[.attention] = Rect(column: 0, row: topHeight, columns: width, rows: problemsHeight)
         areas[.nodes] = Rect(column: 0, row: height - nodesHeight, columns: width, rows: nodesHeight)
 
+        let middleBand = Rect(column: 0, row: topHeight + problemsHeight, columns: width, rows: middleHeight)
+        placeMiddleBand(middleBand, queuesWidth: queuesWidth, wanted: wanted)
+    }
+
+    /// Places the Messages, Confirms and Unacked boxes side by side.
+    private mutating func placeTopBand(width: Int, height: Int) {
+        let unackedWidth = max(Self.minUnacked, width * 35 / 100)
+        let confirmsWidth = min((width - unackedWidth) / 2, width * 3 / 10)
+        let messagesWidth = width - confirmsWidth - unackedWidth
+        areas[.messages] = Rect(column: 0, row: 0, columns: messagesWidth, rows: height)
+        areas[.confirms] = Rect(column: messagesWidth, row: 0, columns: confirmsWidth, rows: height)
+        areas[.unacked] = Rect(column: messagesWidth + confirmsWidth, row: 0, columns: unackedWidth, rows: height)
+    }
+
+    /// Places the queues on the left, and the exchanges and clients on the right. Spare rows go to charts.
+    private mutating func placeMiddleBand(_ band: Rect, queuesWidth: Int, wanted: (DashboardBox) -> Int) {
+        let width = band.columns
+        let queuesHeight = Self.frame + wanted(.queues)
+        let exchangesHeight = Self.frame + wanted(.exchanges)
         // The Queues box widens to show whole names, but always leaves the minimum width for the Exchanges box.
         let split = min(width - Self.minSide, max(width * 64 / 100, queuesWidth))
-        var leftArea = Rect(column: 0, row: topHeight + problemsHeight, columns: split, rows: middleHeight)
+        var leftArea = Rect(column: 0, row: band.row, columns: split, rows: band.rows)
         // An empty list has nothing to chart, so its box takes the whole height of the band.
-        areas[.queues] = Self.take(wanted(.queues) > 1 ? queuesHeight : middleHeight, from: &leftArea)
+        areas[.queues] = Self.take(wanted(.queues) > 1 ? queuesHeight : band.rows, from: &leftArea)
         queueCharts = leftArea.rows > 0 ? leftArea : nil
-        var rightArea = Rect(column: split, row: topHeight + problemsHeight, columns: width - split, rows: middleHeight)
-        areas[.exchanges] = Self.take(wanted(.exchanges) > 1 ? exchangesHeight : middleHeight, from: &rightArea)
+        var rightArea = Rect(column: split, row: band.row, columns: width - split, rows: band.rows)
+        areas[.exchanges] = Self.take(wanted(.exchanges) > 1 ? exchangesHeight : band.rows, from: &rightArea)
         if rightArea.rows > 0, wanted(.clients) > 1 {
             areas[.clients] = Self.take(Self.frame + wanted(.clients), from: &rightArea)
         }
@@ -105,10 +119,14 @@ package struct DashboardLayout {
             spareRows -= growth
         }
         rows[hasTotalsLine ? focus : .messages, default: 0] += max(0, spareRows)
+        placeStacked(heights: rows, width: size.columns)
+    }
+
+    private mutating func placeStacked(heights: [DashboardBox: Int], width: Int) {
         var row = hasTotalsLine ? 1 : 0
         for box in DashboardBox.allCases {
-            guard let height = rows[box] else { continue }
-            areas[box] = Rect(column: 0, row: row, columns: size.columns, rows: height)
+            guard let height = heights[box] else { continue }
+            areas[box] = Rect(column: 0, row: row, columns: width, rows: height)
             row += height
         }
     }

@@ -251,6 +251,10 @@ package struct OverviewPanel: BackgroundPanel {
         guard hasFocus, let slot = slots.first(where: { $0.ref == selectedRef })?.area else { return }
         let line = Rect(
             column: inside.column + slot.column - 1, row: inside.row + slot.row, columns: slot.columns + 2, rows: 1)
+        highlightSelection(line, &canvas)
+    }
+
+    private static func highlightSelection(_ line: Rect, _ canvas: inout Canvas) {
         canvas.put(">", .key, column: line.column, row: line.row)
         let selectionStyle = canvas.style(.selection)
         canvas.draw { frame in

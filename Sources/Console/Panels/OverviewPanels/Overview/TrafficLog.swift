@@ -31,8 +31,10 @@ package struct TrafficLog: Sendable {
         let lastRecordedTime = points.last?.time
         let newSamples = history.reversed().prefix { sample in lastRecordedTime.map { sample.time > $0 } ?? true }
         points += newSamples.reversed().map(withZeroRates)
-        guard let newestTime = points.last?.time else { return }
+        if let newestTime = points.last?.time { dropSamples(olderThanAnHourBefore: newestTime) }
+    }
 
+    private mutating func dropSamples(olderThanAnHourBefore newestTime: Duration) {
         let expiredCount = points.prefix { newestTime - $0.time > ChartSpan.hour.length }.count
         points.removeFirst(expiredCount)
     }

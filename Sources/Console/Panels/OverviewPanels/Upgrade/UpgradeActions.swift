@@ -98,18 +98,7 @@ extension Mutation {
                     throw .notFound("feature flag '\(name)'")
                 }
                 if let reason = flag.enableRefusal { throw .notBegun("enabling", reason: reason) }
-                // Check the nodes' versions too, because RabbitMQ does not mark every flag that would break a
-                // mixed-version cluster as unavailable (seen with 4.2.5 and 4.3.6).
-                let nodes = try await endpoint.nodes()
-                let releases = Set(nodes.compactMap(\.version)).sorted()
-                guard releases.count < 2 else {
-                    throw .notBegun(
-                        "enabling",
-                        reason: "the nodes run \(releases.joined(separator: " and ")); finish the upgrade first")
-                }
-                if let stoppedNode = nodes.first(where: { $0.running == false }) {
-                    throw .notBegun("enabling", reason: "\(stoppedNode.name) is not running, so its release is unknown")
-                }
+                try await requireOneRelease(at: endpoint)
                 // The rules are RabbitMQ's (https://www.rabbitmq.com/docs/feature-flags).
                 return BlastRadius { _ in
                     [
@@ -122,6 +111,22 @@ extension Mutation {
                 try await context.endpoint(as: (any FeatureInspecting).self).enableFeatureFlag(name)
                 return .accepted
             })
+    }
+
+    /// - Throws: Unless all nodes are running the same release.
+    private static func requireOneRelease(at endpoint: any Inspecting) async throws(EndpointError) {
+        // Check the nodes' versions too, because RabbitMQ does not mark every flag that would break a
+        // mixed-version cluster as unavailable (seen with 4.2.5 and 4.3.6).
+        let nodes = try await endpoint.nodes()
+        let releases = Set(nodes.compactMap(\.version)).sorted()
+        guard releases.count < 2 else {
+            throw .notBegun(
+                "enabling",
+                reason: "the nodes run \(releases.joined(separator: " and ")); finish the upgrade first")
+        }
+        if let stoppedNode = nodes.first(where: { $0.running == false }) {
+            throw .notBegun("enabling", reason: "\(stoppedNode.name) is not running, so its release is unknown")
+        }
     }
 }
 

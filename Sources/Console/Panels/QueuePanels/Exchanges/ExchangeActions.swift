@@ -182,18 +182,20 @@ extension Form {
             if exchange.name.isEmpty, fields[.routingKey].text.isEmpty {
                 throw Problem(.routingKey, "enter the queue's name as the key")
             }
-            if fields[.contentType].text.utf8.count > 255 {
-                throw Problem(.contentType, "a content type has at most 255 bytes")
-            }
-            var properties: [String: JSONValue] = ["delivery_mode": .integer(fields[.persistent].isOn ? 2 : 1)]
-            if !fields[.contentType].text.isEmpty { properties["content_type"] = .string(fields[.contentType].text) }
-            let headers = try arguments(fields[.headers].text, field: .headers)
-            if !headers.isEmpty { properties["headers"] = .object(headers) }
-            return .publish(
-                exchange,
-                OutgoingMessage(
-                    routingKey: fields[.routingKey].text, payload: Array(fields[.body].text.utf8),
-                    properties: properties))
+            return .publish(exchange, try outgoingMessage(from: fields))
         }
+    }
+
+    private static func outgoingMessage(from fields: [Field]) throws(Problem) -> OutgoingMessage {
+        if fields[.contentType].text.utf8.count > 255 {
+            throw Problem(.contentType, "a content type has at most 255 bytes")
+        }
+        var properties: [String: JSONValue] = ["delivery_mode": .integer(fields[.persistent].isOn ? 2 : 1)]
+        if !fields[.contentType].text.isEmpty { properties["content_type"] = .string(fields[.contentType].text) }
+        let headers = try arguments(fields[.headers].text, field: .headers)
+        if !headers.isEmpty { properties["headers"] = .object(headers) }
+        return OutgoingMessage(
+            routingKey: fields[.routingKey].text, payload: Array(fields[.body].text.utf8),
+            properties: properties)
     }
 }

@@ -29,7 +29,7 @@ struct ExchangeTree {
         for exchange in exchanges { rates[.exchange(exchange.id)] = exchange.publishIn?.rate }
         for queue in queues { rates[.queue(queue.id)] = queue.rate(\.publish) }
         if let root {
-            grow(root)
+            addTree(from: root)
             return
         }
         let destinations = Set(
@@ -37,10 +37,14 @@ struct ExchangeTree {
                 ObjectID(vhost: $0.vhost, name: $0.destination)
             })
         let exchangeIDs = exchanges.map(\.id).filter { !$0.name.isEmpty }.sorted()
-        for id in exchangeIDs where !destinations.contains(id) && bindings[id] != nil { grow(id) }
+        for id in exchangeIDs where !destinations.contains(id) && bindings[id] != nil { addTree(from: id) }
         // Any exchange with bindings that was not reached above is in a cycle, or is reached only from one.
-        for id in exchangeIDs where bindings[id] != nil && !visitedExchanges.contains(id) { grow(id) }
+        for id in exchangeIDs where bindings[id] != nil && !visitedExchanges.contains(id) { addTree(from: id) }
         let unboundExchanges = exchangeIDs.filter { bindings[$0] == nil && !destinations.contains($0) }
+        addUnbound(unboundExchanges)
+    }
+
+    private mutating func addUnbound(_ unboundExchanges: [ObjectID]) {
         if !unboundExchanges.isEmpty {
             if !lines.isEmpty { add(.empty) }
             add(.head("\(unboundExchanges.count) WITHOUT BINDINGS"))
@@ -65,13 +69,13 @@ struct ExchangeTree {
         if lines.count < Self.lineLimit { lines.append(line) } else { isCut = true }
     }
 
-    private mutating func grow(_ root: ObjectID) {
+    private mutating func addTree(from root: ObjectID) {
         if !lines.isEmpty { add(.empty) }
         add(.row(title(root), .title, ObjectDetail.Link(opens: .exchange(root))))
-        grow(under: root, indent: "", ancestors: [root])
+        addBranches(under: root, indent: "", ancestors: [root])
     }
 
-    private mutating func grow(under id: ObjectID, indent: String, ancestors: Set<ObjectID>) {
+    private mutating func addBranches(under id: ObjectID, indent: String, ancestors: Set<ObjectID>) {
         visitedExchanges.insert(id)
         let children = bindings[id] ?? []
         for (index, binding) in children.enumerated() {
@@ -88,7 +92,7 @@ struct ExchangeTree {
                     "\(indent)\(isLast ? "└─" : "├─") \(key)\(arguments)→ \(name)\(isCycle ? " ↺" : "")",
                     isExchange ? .title : .text, binding.link(to: .destination)))
             if isExchange, !isCycle, ancestors.count < Self.depthLimit {
-                grow(
+                addBranches(
                     under: destination, indent: indent + (isLast ? "   " : "│  "),
                     ancestors: ancestors.union([destination]))
             }

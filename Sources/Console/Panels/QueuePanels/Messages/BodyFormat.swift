@@ -71,6 +71,23 @@ enum BodyFormat: String, CaseIterable, Sendable {
     /// Colours a line of ``JSONLayout``, which has an optional key, a value or a bracket, and an optional comma.
     private static func colored(_ line: String) -> [Phrase] {
         let bytes = Array(line.utf8)
+        let value = bytes.dropFirst(valueStart(in: bytes))
+        let commaLength = value.last == UInt8(ascii: ",") ? 1 : 0
+        let role: ThemeRole =
+            switch value.first {
+            case UInt8(ascii: "\"")?: .text
+            case let first? where "{}[]".utf8.contains(first): .dim
+            default: .confirm
+            }
+        return [
+            (bytes[..<value.startIndex], ThemeRole.publish), (value.dropLast(commaLength), role),
+            (value.suffix(commaLength), .dim),
+        ]
+        .map { (String(decoding: $0, as: UTF8.self), $1) }
+    }
+
+    /// The index of the value in a line of JSON, after the indentation and the key.
+    private static func valueStart(in bytes: [UInt8]) -> Int {
         let quote = UInt8(ascii: "\"")
         let backslash = UInt8(ascii: "\\")
         let indentEnd = bytes.prefix { $0 == UInt8(ascii: " ") }.count
@@ -83,19 +100,7 @@ enum BodyFormat: String, CaseIterable, Sendable {
         }
         let hasKey = closingQuote > indentEnd && bytes.dropFirst(closingQuote + 1).first == UInt8(ascii: ":")
         // After a key, skip its closing quote, the colon and the space.
-        let value = bytes.dropFirst(hasKey ? closingQuote + 3 : indentEnd)
-        let commaLength = value.last == UInt8(ascii: ",") ? 1 : 0
-        let role: ThemeRole =
-            switch value.first {
-            case quote?: .text
-            case let first? where "{}[]".utf8.contains(first): .dim
-            default: .confirm
-            }
-        return [
-            (bytes[..<value.startIndex], ThemeRole.publish), (value.dropLast(commaLength), role),
-            (value.suffix(commaLength), .dim),
-        ]
-        .map { (String(decoding: $0, as: UTF8.self), $1) }
+        return hasKey ? closingQuote + 3 : indentEnd
     }
 
     /// Each line has the offset, the bytes in hex, and the same bytes as ASCII characters.

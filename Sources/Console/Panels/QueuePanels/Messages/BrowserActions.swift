@@ -243,19 +243,7 @@ extension Mutation {
             request: Reading(ticket: ticket, order: sendBack ?? lookOrder),
             readBlastRadius: { endpoint, effects throws(EndpointError) in
                 guard let sendBack else { return BlastRadius { _ in [holdingSummary] + effects.planDetails } }
-                let plan = try await MovePlan.read(sendBack, at: endpoint)
-                guard plan.isHarmedByReturn else {
-                    return BlastRadius { _ in
-                        [
-                            sendBack.summary,
-                            "The messages are read first. You then see where they will go, and confirm.",
-                        ] + effects.planDetails
-                    }
-                }
-                let notice = MoveNotice(plan)
-                return BlastRadius(needsTypedName: notice.risksLoss, warnings: notice.targetWarnings) { _ in
-                    [sendBack.summary, MoveNotice.onlyQuestion] + notice.destinations
-                }
+                return try await radius(ofSendingBack: sendBack, effects, at: endpoint)
             },
             willStart: { state in
                 guard let sendBack else { return [.status(nil)] + state.showReading(reading, ticket) }
@@ -276,18 +264,42 @@ extension Mutation {
             usesAMQP: true,
             didEnd: { state, result in
                 guard state.feed?.ticket == ticket else { return [] }
-                let effects = MessagesPanel.fail(after: result)
-                let moveResult = state.feed?.sendBack?.result
-                if let risk = try? result.get().atRisk.first {
-                    guard let moveResult else { return effects }
-                    return effects + [
-                        .status(StatusMessage(outcome: .warning, text: "\(moveResult.text); \(risk.clause)"))
-                    ]
-                }
-                // Show the result of the move, if there was one. Otherwise clear the status line in the Messages panel,
-                // which itself shows how the reading ended.
-                return effects + (moveResult != nil || state.panel == .messages ? [.status(moveResult)] : [])
+                return effectsAfterBrowsing(result, state)
             })
+    }
+
+    private static func radius(ofSendingBack sendBack: MoveOrder, _ effects: SideEffects, at endpoint: any Inspecting)
+        async throws(EndpointError) -> BlastRadius
+    {
+        let plan = try await MovePlan.read(sendBack, at: endpoint)
+        guard plan.isHarmedByReturn else {
+            return BlastRadius { _ in
+                [
+                    sendBack.summary,
+                    "The messages are read first. You then see where they will go, and confirm.",
+                ] + effects.planDetails
+            }
+        }
+        let notice = MoveNotice(plan)
+        return BlastRadius(needsTypedName: notice.risksLoss, warnings: notice.targetWarnings) { _ in
+            [sendBack.summary, MoveNotice.onlyQuestion] + notice.destinations
+        }
+    }
+
+    private static func effectsAfterBrowsing(_ result: Result<MutationResult, EndpointError>, _ state: any PanelContext)
+        -> [PanelEffect]
+    {
+        let effects = MessagesPanel.fail(after: result)
+        let moveResult = state.feed?.sendBack?.result
+        if let risk = try? result.get().atRisk.first {
+            guard let moveResult else { return effects }
+            return effects + [
+                .status(StatusMessage(outcome: .warning, text: "\(moveResult.text); \(risk.clause)"))
+            ]
+        }
+        // Show the result of the move, if there was one. Otherwise clear the status line in the Messages panel,
+        // which itself shows how the reading ended.
+        return effects + (moveResult != nil || state.panel == .messages ? [.status(moveResult)] : [])
     }
 
     /// The `request` of a browse mutation. Two mutations with equal requests count as the same change.

@@ -121,7 +121,9 @@ struct CountTaken: PanelRequest {
     func send(_ context: BrokerServices) {
         Task {
             do {
-                let files = try TakenFile.all(in: folder).map { ($0.path, try $0.countRest()) }.filter { $0.1 > 0 }
+                let files = try TakenFile.all(in: folder).map { ($0.path, try $0.countRest()) }.filter { _, remaining in
+                    remaining > 0
+                }
                 context.post([MessagesPanel.change { $0.onlyInFiles = files }])
             } catch {
                 context.post([.refuse("\(error)")])
@@ -138,34 +140,14 @@ extension Mutation {
         var wholeQueueOrder = MoveOrder(from: queue, to: .file(copy.path))
         wholeQueueOrder.safetyCopies = copy.directory
         let order = wholeQueueOrder.listing(heldMessages, waiting: feed.hold?.waiting ?? 0)
-        // Estimate the file's size. A body may grow by a third as Base64, and a header takes about three times its size
-        // as JSON.
-        let heldBytes = heldMessages.reduce(0) { $0 + $1.size * 4 / 3 + $1.header.count * 3 }
-        let bytesEach = heldBytes / max(1, heldMessages.count) + QueueCopy.lineOverheadBytes
+        let bytesEach = estimatedFileBytes(forEachOf: heldMessages)
 
         @Sendable func check(_ endpoint: any Inspecting) async throws(EndpointError) -> (needed: Int, free: Int) {
             let queueInfo = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
-            // Do not count the browser's own consumers, which the statistics may still list.
-            let otherConsumers = queueInfo.consumerDetails?.count { !$0.consumerTag.hasPrefix(HoldStatus.tagPrefix) }
-            guard let consumers = otherConsumers ?? queueInfo.consumers else {
-                throw .notBegun("the removal", reason: "the broker does not report whether the queue has consumers")
-            }
-            guard consumers == 0 else {
-                throw .notBegun(
-                    "the removal",
-                    reason:
-                        "\(queue.name) has \(consumers.counting("consumer")); stop \(consumers == 1 ? "it" : "them") first"
-                )
-            }
+            try requireNoOtherConsumers(of: queueInfo, queue)
             let base64Bytes = (queueInfo.messageBytes ?? 0) / 3 &* 4
             let neededBytes = max(order.count * bytesEach, base64Bytes)
-            FileManager.default.createPrivateDirectory(copy.directory)
-            let disk = try? FileManager.default.attributesOfFileSystem(forPath: copy.directory)
-            guard let freeBytes = (disk?[.systemFreeSize] as? NSNumber)?.intValue, freeBytes > neededBytes else {
-                throw .notBegun(
-                    "the removal", reason: "\(copy.directory) needs about \(Figures.bytes(neededBytes)) of free space")
-            }
-            return (neededBytes, freeBytes)
+            return (neededBytes, try requireFreeSpace(neededBytes, for: copy))
         }
 
         let move = Mutation.move(order, heldBy: feed.ticket)
@@ -198,6 +180,39 @@ extension Mutation {
                 }
                 return effects + state.search(copy.path, from: queue, only: feed.log.filter)
             })
+    }
+
+    private static func estimatedFileBytes(forEachOf heldMessages: [ReadMessage]) -> Int {
+        // Estimate the file's size. A body may grow by a third as Base64, and a header takes about three times its size
+        // as JSON.
+        let heldBytes = heldMessages.reduce(0) { $0 + $1.size * 4 / 3 + $1.header.count * 3 }
+        return heldBytes / max(1, heldMessages.count) + QueueCopy.lineOverheadBytes
+    }
+
+    private static func requireNoOtherConsumers(of queueInfo: QueueInfo, _ queue: QueueID) throws(EndpointError) {
+        // Do not count the browser's own consumers, which the statistics may still list.
+        let otherConsumers = queueInfo.consumerDetails?.count { !$0.consumerTag.hasPrefix(HoldStatus.tagPrefix) }
+        guard let consumers = otherConsumers ?? queueInfo.consumers else {
+            throw .notBegun("the removal", reason: "the broker does not report whether the queue has consumers")
+        }
+        guard consumers == 0 else {
+            throw .notBegun(
+                "the removal",
+                reason:
+                    "\(queue.name) has \(consumers.counting("consumer")); stop \(consumers == 1 ? "it" : "them") first"
+            )
+        }
+    }
+
+    /// Creates the copy's directory, and returns the free bytes on its disk.
+    private static func requireFreeSpace(_ neededBytes: Int, for copy: QueueCopy) throws(EndpointError) -> Int {
+        FileManager.default.createPrivateDirectory(copy.directory)
+        let disk = try? FileManager.default.attributesOfFileSystem(forPath: copy.directory)
+        guard let freeBytes = (disk?[.systemFreeSize] as? NSNumber)?.intValue, freeBytes > neededBytes else {
+            throw .notBegun(
+                "the removal", reason: "\(copy.directory) needs about \(Figures.bytes(neededBytes)) of free space")
+        }
+        return freeBytes
     }
 
     /// If the chosen messages come from a file, extends this change to record that they were restored.

@@ -42,13 +42,13 @@ struct JSONLayout {
         case (_, .commaOrEnd) where next == pendingClosers.last:
             pendingClosers.removeLast()
             breakLine()
-            copy(1)
+            copyBytes(1)
         case (",", .commaOrEnd) where !pendingClosers.isEmpty:
-            copy(1)
+            copyBytes(1)
             breakLine()
             expected = pendingClosers.last == "}" ? .key : .value
         case (":", .colon):
-            copy(1)
+            copyBytes(1)
             line += " "
             expected = .value
         case ("\"", .key), ("\"", .value):
@@ -63,9 +63,9 @@ struct JSONLayout {
     }
 
     private mutating func begin(closedBy end: Unicode.Scalar) {
-        copy(1)
+        copyBytes(1)
         if peek() == end {
-            copy(1)
+            copyBytes(1)
             expected = .commaOrEnd
         } else {
             pendingClosers.append(end)
@@ -78,19 +78,19 @@ struct JSONLayout {
         var end = rest.startIndex + 1
         while end < rest.endIndex, rest[end] != UInt8(ascii: "\"") { end += rest[end] == UInt8(ascii: "\\") ? 2 : 1 }
         let isClosed = end < rest.endIndex
-        copy(end + 1 - rest.startIndex)
+        copyBytes(end + 1 - rest.startIndex)
         return isClosed
     }
 
     private mutating func readLiteral() -> Bool {
         let bytes = rest.prefix { $0 > UInt8(ascii: " ") && !Self.literalEnds.contains($0) }
         let token = String(decoding: bytes, as: UTF8.self)
-        copy(token.utf8.count)
+        copyBytes(token.utf8.count)
         let isNumber = token.utf8.allSatisfy("0123456789+-.eE".utf8.contains) && Double(token) != nil
         return isNumber || ["true", "false", "null"].contains(token)
     }
 
-    private mutating func copy(_ count: Int) {
+    private mutating func copyBytes(_ count: Int) {
         line += String(decoding: rest.prefix(count), as: UTF8.self)
         rest = rest.dropFirst(count)
     }

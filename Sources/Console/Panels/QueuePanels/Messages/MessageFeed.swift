@@ -163,28 +163,8 @@ extension MessageFeed {
         case (.beginning, _): return RowDescription(text: "Connecting over AMQP …", role: .dim)
         case (.failed(let reason), _):
             return RowDescription(text: "\(reason.capitalizedFirst).", more: restartHint, role: .critical)
-        case (.stopped, .queue):
-            guard let withoutAMQP else {
-                return RowDescription(text: "The messages are back in their queue. \(restartHint)", role: .dim)
-            }
-            return RowDescription(
-                text: "Read via the management API and put back: headers may differ.",
-                more: "Over AMQP: \(withoutAMQP).",
-                role: .warning)
-        case (.running, .queue) where log.received == 0 && hold?.isReading == false:
-            let text =
-                hold?.waiting == 0
-                ? "The queue has no ready messages."
-                : "The queue delivered nothing: another consumer may have sole access."
-            return RowDescription(text: text, role: .warning)
-        case (.running, .queue) where hasUnread:
-            return RowDescription(
-                text:
-                    "No consumer gets these now. \(key(.takeAll)) moves the whole queue to a file for searching.",
-                role: .dim)
-        case (.running, .queue):
-            return RowDescription(
-                text: "No consumer gets them until you press \(key(.back)) or are idle for two minutes.", role: .dim)
+        case (.stopped, .queue): return stoppedQueueWords(restartHint: restartHint)
+        case (.running, .queue): return heldQueueWords(key: key)
         case (.stopped, _):
             return RowDescription(
                 text: "Stopped\(isTail ? "; the temporary queue is deleted" : ""). \(restartHint)", role: .dim)
@@ -201,6 +181,34 @@ extension MessageFeed {
             return RowDescription(text: "\(text) Reading does not remove messages.", role: .dim)
         case (.running, .tail(let order)): return words(order, changeKey: key(.changeReading))
         }
+    }
+
+    private func stoppedQueueWords(restartHint: String) -> RowDescription {
+        guard let withoutAMQP else {
+            return RowDescription(text: "The messages are back in their queue. \(restartHint)", role: .dim)
+        }
+        return RowDescription(
+            text: "Read via the management API and put back: headers may differ.",
+            more: "Over AMQP: \(withoutAMQP).",
+            role: .warning)
+    }
+
+    private func heldQueueWords(key: (Action) -> String) -> RowDescription {
+        if log.received == 0, let hold, !hold.isReading {
+            let text =
+                hold.waiting == 0
+                ? "The queue has no ready messages."
+                : "The queue delivered nothing: another consumer may have sole access."
+            return RowDescription(text: text, role: .warning)
+        }
+        if hasUnread {
+            return RowDescription(
+                text:
+                    "No consumer gets these now. \(key(.takeAll)) moves the whole queue to a file for searching.",
+                role: .dim)
+        }
+        return RowDescription(
+            text: "No consumer gets them until you press \(key(.back)) or are idle for two minutes.", role: .dim)
     }
 
     private func words(_ order: TailOrder, changeKey: String) -> RowDescription {

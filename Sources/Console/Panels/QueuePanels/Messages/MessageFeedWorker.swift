@@ -121,6 +121,18 @@ final class MessageFeedWorker: Worker {
         if let previousReading = contents.withLock({ $0.running }), previousReading.ticket.number < ticket.number {
             await previousReading.task.value
         }
+        let openingTask = startOpening(order, ticket, at: endpoint)
+        let openResult = await openingTask.value
+        if case .failure = openResult, openingTask.isCancelled { return false }
+        let source = try openResult.get()
+        let isWanted = startRunning(source, ticket)
+        if !isWanted { await source.close() }
+        return true
+    }
+
+    private func startOpening(_ order: ReadOrder, _ ticket: Ticket, at endpoint: any Inspecting) -> Task<
+        Result<any MessageSource, EndpointError>, Never
+    > {
         // Opening runs in a task so that a stop can cancel it. A tail may need seconds to create its bindings.
         let openingTask = Task { () -> Result<any MessageSource, EndpointError> in
             do throws(EndpointError) { return .success(try await open(order, at: endpoint)) } catch {
@@ -130,27 +142,27 @@ final class MessageFeedWorker: Worker {
         contents.withLock {
             if ticket.number > $0.stoppedUpTo { $0.opening = (ticket, openingTask) } else { openingTask.cancel() }
         }
-        let openResult = await openingTask.value
-        if case .failure = openResult, openingTask.isCancelled { return false }
-        let source = try openResult.get()
-        let isWanted = contents.withLock { contents in
+        return openingTask
+    }
+
+    /// Returns false if the reading was stopped while its source was being opened.
+    private func startRunning(_ source: any MessageSource, _ ticket: Ticket) -> Bool {
+        contents.withLock { contents in
             guard ticket.number > contents.stoppedUpTo else { return false }
             if source.tail != nil { contents.openTails += 1 }
             contents.running = Running(ticket: ticket, source: source, task: Task { await run(source, ticket) })
             return true
         }
-        if !isWanted { await source.close() }
-        return true
     }
 
     /// Reads a queue, and returns once its messages have gone back to it.
     func browse(
         _ lookOrder: MoveOrder, _ ticket: Ticket, mayUseManagement: Bool, at endpoint: PollingClient.Endpoint
     ) async throws(EndpointError) -> MutationResult {
-        let id = lookOrder.from
         do throws(EndpointError) {
             try await begin(
-                .queue(id, count: lookOrder.count, safetyCopies: lookOrder.safetyCopies), ticket, at: endpoint)
+                .queue(lookOrder.from, count: lookOrder.count, safetyCopies: lookOrder.safetyCopies), ticket,
+                at: endpoint)
         } catch .notBegun(let what, let reason) where mayUseManagement {
             // Fall back to the management API. It requeues the messages at once, and its JSON is too inexact for a
             // safety copy, so refuse if a safety copy is wanted and requeueing could lose messages.
@@ -160,16 +172,23 @@ final class MessageFeedWorker: Worker {
                 throw .notBegun(
                     what, reason: "\(reason); switch the safety copy off to browse via the management API")
             }
-            let messages = try await endpoint.getMessages(
-                vhost: id.vhost, queue: id.name, count: min(lookOrder.count, Self.maxFetched), mode: .requeue,
-                truncate: ReadMessage.keptBytes)
-            let now = Int(Date().timeIntervalSince1970 * 1_000)
-            post([.news(.fetched(ticket, messages.map { ReadMessage($0, receivedAt: now) }, reason: reason))])
-            return .returned(messages.count)
+            return try await fetchViaManagement(lookOrder, ticket, because: reason, at: endpoint)
         }
         let running = running(ticket)
         await running?.task.value
         return .returned(running?.source.hold?.held ?? 0, atRisk: running?.source.hold?.atRisk)
+    }
+
+    private func fetchViaManagement(
+        _ lookOrder: MoveOrder, _ ticket: Ticket, because reason: String, at endpoint: PollingClient.Endpoint
+    ) async throws(EndpointError) -> MutationResult {
+        let id = lookOrder.from
+        let messages = try await endpoint.getMessages(
+            vhost: id.vhost, queue: id.name, count: min(lookOrder.count, Self.maxFetched), mode: .requeue,
+            truncate: ReadMessage.keptBytes)
+        let now = Int(Date().timeIntervalSince1970 * 1_000)
+        post([.news(.fetched(ticket, messages.map { ReadMessage($0, receivedAt: now) }, reason: reason))])
+        return .returned(messages.count)
     }
 
     /// The mover for the messages that a reading holds; nil if another reading has replaced it.

@@ -143,52 +143,48 @@ extension MessagesPanel {
             return [.request(CountTaken(folder: folder))] + afterEvent(state)
         }
         guard var updatedFeed = feed else { return [] }
-        // Held messages are put back after an idle time. Key presses count as activity while the messages are in use,
-        // and so does a running move.
-        let isInUse = state.panel == .messages || updatedFeed.sendBack != nil
-        let lastActiveAt: Duration =
-            if state[QueuesPanel.self].move != nil {
-                state.now
-            } else if isInUse {
-                state.inputAt
-            } else {
-                .zero
-            }
-        updatedFeed.touchedAt = max(updatedFeed.touchedAt, lastActiveAt)
+        updatedFeed.touchedAt = max(updatedFeed.touchedAt, Self.lastActivity(on: updatedFeed, state))
         if updatedFeed.isHolding, state.now - updatedFeed.touchedAt >= MessageFeed.idleTime {
             return state.stopReading()
         }
         defer { feed = updatedFeed }
-        if state.panel == .messages {
-            let layout = state.messagesLayout
-            if layout.groups == nil { updatedFeed.isInGroups = false }
-            updatedFeed.log.top = layout.top(of: updatedFeed.log)
-            if updatedFeed.openAt != nil || layout.preview != nil {
-                updatedFeed.updatePage(
-                    width: layout.pageWidth(isOpen: updatedFeed.openAt != nil, in: state.panelSize), clock: state.clock)
-            }
-            let maxScrollPosition = max(0, (updatedFeed.page?.lines.count ?? 0) - layout.page.count)
-            updatedFeed.openAt = updatedFeed.openAt.map { max(0, min($0, maxScrollPosition)) }
-        }
+        if state.panel == .messages { Self.fitToScreen(&updatedFeed, state) }
         let needsMore = updatedFeed.phase == .running && !updatedFeed.isAsking && updatedFeed.log.hasRoom
         if needsMore { updatedFeed.isAsking = true }
         return (needsMore ? [.read(.more(updatedFeed.ticket))] : []) + updatedFeed.advanceSendBack(state)
     }
 
+    private static func lastActivity(on feed: MessageFeed, _ state: any PanelContext) -> Duration {
+        // Held messages are put back after an idle time. Key presses count as activity while the messages are in use,
+        // and so does a running move.
+        if state[QueuesPanel.self].move != nil { return state.now }
+        let isInUse = state.panel == .messages || feed.sendBack != nil
+        return isInUse ? state.inputAt : .zero
+    }
+
+    /// Adjusts the scroll positions and the wrapped message to the size of the panel.
+    private static func fitToScreen(_ feed: inout MessageFeed, _ state: any PanelContext) {
+        let layout = state.messagesLayout
+        if layout.groups == nil { feed.isInGroups = false }
+        feed.log.top = layout.top(of: feed.log)
+        if feed.openAt != nil || layout.preview != nil {
+            feed.updatePage(
+                width: layout.pageWidth(isOpen: feed.openAt != nil, in: state.panelSize), clock: state.clock)
+        }
+        let maxScrollPosition = max(0, (feed.page?.lines.count ?? 0) - layout.page.count)
+        feed.openAt = feed.openAt.map { max(0, min($0, maxScrollPosition)) }
+    }
+
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
         let leave: [PanelEffect] = [.status(nil), .show(state.lastPanel ?? .exchanges)]
         guard feed != nil else { return action == .back ? leave : nil }
-        let layout = state.messagesLayout
         // Only a tail and a stream keep receiving new messages.
         let canFollow = feed?.isQueue == false && feed?.file == nil
         if let step = action.step {
             if let line = feed?.openAt {
-                feed?.openAt = line + step.lines(height: layout.page.count)
-            } else if feed?.isInGroups == true {
-                feed?.log.moveGroup(by: step.lines(height: layout.groups?.rows ?? 0))
+                feed?.openAt = line + step.lines(height: state.messagesLayout.page.count)
             } else {
-                feed?.log.move(by: step.lines(height: layout.rows.count))
-                feed?.log.follows = step == .last && canFollow
+                moveSelection(by: step, canFollow: canFollow, state.messagesLayout)
             }
             return []
         }
@@ -207,5 +203,14 @@ extension MessagesPanel {
         default: return nil
         }
         return []
+    }
+
+    private mutating func moveSelection(by step: Action.Step, canFollow: Bool, _ layout: MessagesLayout) {
+        if feed?.isInGroups == true {
+            feed?.log.moveGroup(by: step.lines(height: layout.groups?.rows ?? 0))
+        } else {
+            feed?.log.move(by: step.lines(height: layout.rows.count))
+            feed?.log.follows = step == .last && canFollow
+        }
     }
 }

@@ -62,33 +62,52 @@ extension PanelContext {
 /// Draws the list of messages with their groups and the selected one, or the one that is open.
 enum MessagesPanelView {
     static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
-        let whole = Rect(canvas.size)
         guard let feed = state.feed else {
-            let text =
-                "Nothing is being read. Select a queue (\(state.keyName(opening: .queues))), a stream or an exchange "
-                + "(\(state.keyName(opening: .exchanges))) and press \(state.keyName(of: .browse))."
-            let words = RowDescription(text: text, role: .dim)
-            let neededRows = 2 + words.lines(width: whole.columns - 4, limit: whole.rows).count
-            let box = RelatedObjects.fill(whole, under: neededRows, state, &canvas) { relatedObjects(state.monitor) }
-            TitledBox("messages", isFocused: true).drawBorder(in: box, &canvas)
-            return words.draw(in: TitledBox.inside(box), &canvas)
+            return drawPlaceholder(state, &canvas)
         }
         let layout = MessagesLayout(canvas.size, groups: feed.log.groups.count)
         if let top = feed.openAt, let page = feed.page {
-            let hiddenCount = page.lines.count - top - layout.page.count
-            let name = name(of: feed, state) + " in " + feed.order.target.name
-            let failure = if case .failed = feed.phase { feed.state } else { nil as Phrase? }
-            drawBorder(
-                TitledBox(name, isFocused: true), failure ?? (hiddenCount > 0 ? "\(hiddenCount) more" : "", .key),
-                in: whole,
-                &canvas)
-            return draw(page.lines.dropFirst(top), in: TitledBox.inside(whole), &canvas)
+            return drawOpenMessage(page, from: top, feed, layout, state, &canvas)
         }
         drawList(feed, state, layout, &canvas)
         if let area = layout.groups { drawGroups(feed, state, in: area, &canvas) }
-        guard let preview = layout.preview else { return }
+        if let area = layout.preview { drawPreview(feed, state, in: area, &canvas) }
+    }
+
+    /// Explains how to start reading messages.
+    private static func drawPlaceholder(_ state: any PanelContext, _ canvas: inout Canvas) {
+        let whole = Rect(canvas.size)
+        let text =
+            "Nothing is being read. Select a queue (\(state.keyName(opening: .queues))), a stream or an exchange "
+            + "(\(state.keyName(opening: .exchanges))) and press \(state.keyName(of: .browse))."
+        let words = RowDescription(text: text, role: .dim)
+        let neededRows = 2 + words.lines(width: whole.columns - 4, limit: whole.rows).count
+        let box = RelatedObjects.fill(whole, under: neededRows, state, &canvas) { relatedObjects(state.monitor) }
+        TitledBox("messages", isFocused: true).drawBorder(in: box, &canvas)
+        words.draw(in: TitledBox.inside(box), &canvas)
+    }
+
+    private static func drawOpenMessage(
+        _ page: MessagePage, from top: Int, _ feed: MessageFeed, _ layout: MessagesLayout, _ state: any PanelContext,
+        _ canvas: inout Canvas
+    ) {
+        let whole = Rect(canvas.size)
+        let hiddenCount = page.lines.count - top - layout.page.count
+        let name = name(of: feed, state) + " in " + feed.order.target.name
+        let failure = if case .failed = feed.phase { feed.state } else { nil as Phrase? }
+        drawBorder(
+            TitledBox(name, isFocused: true), failure ?? (hiddenCount > 0 ? "\(hiddenCount) more" : "", .key),
+            in: whole,
+            &canvas)
+        draw(page.lines.dropFirst(top), in: TitledBox.inside(whole), &canvas)
+    }
+
+    /// Draws the selected message, and the charts of its queue or exchange if there is room.
+    private static func drawPreview(
+        _ feed: MessageFeed, _ state: any PanelContext, in preview: Rect, _ canvas: inout Canvas
+    ) {
         // The message gets at least half of the rows, so that the boxes under it do not move with each message.
-        let neededRows = max(2 + (feed.page?.lines.count ?? 0), whole.rows / 2)
+        let neededRows = max(2 + (feed.page?.lines.count ?? 0), canvas.size.rows / 2)
         let id = feed.order.target
         let area = RelatedObjects.fill(preview, under: neededRows, state, &canvas) {
             RelatedObjects(
@@ -116,9 +135,12 @@ enum MessagesPanelView {
         return "message \((entry.number + 1).grouped)" + (feed.isTail ? " at \(clock(entry.message, state))" : "")
     }
 
+    /// Draws a box's border with a note in its corner. The title is shortened to leave room for the note.
     private static func drawBorder(_ box: TitledBox, _ note: Phrase, in area: Rect, _ canvas: inout Canvas) {
         var box = box
-        box.title = TextWidth.cutMiddle(box.title, area.columns - 9 - TextWidth.of(note.text))
+        // The corners of the border, and the lines and spaces around the title and the note.
+        let decorationWidth = 9
+        box.title = TextWidth.cutMiddle(box.title, area.columns - decorationWidth - TextWidth.of(note.text))
         box.drawBorder(in: area, &canvas)
         canvas.putInCorner([note.text], note.role, of: area)
     }
@@ -166,11 +188,19 @@ enum MessagesPanelView {
 
     /// Draws the column headings and the rows.
     private static func drawRows(_ feed: MessageFeed, _ state: any PanelContext, top: Int, _ canvas: inout Canvas) {
-        let log = feed.log
+        let visibleEntries = Array(feed.log.rows.dropFirst(top).prefix(max(0, canvas.size.rows - 1)))
+        let bodyColumn = drawColumns(of: visibleEntries, feed, state, &canvas)
+        drawBodies(of: visibleEntries, at: bodyColumn, &canvas)
+        drawMarksAndSelection(of: visibleEntries, feed, top: top, &canvas)
+    }
+
+    /// Draws the columns that fit, except the body. Returns the screen column at which the body starts.
+    private static func drawColumns(
+        of visibleEntries: [MessageLog.Entry], _ feed: MessageFeed, _ state: any PanelContext, _ canvas: inout Canvas
+    ) -> Int {
         let end = canvas.size.columns - 1
-        let visibleEntries = log.rows.dropFirst(top).prefix(max(0, canvas.size.rows - 1))
         // The latest messages are measured too, so that the columns do not move with every message.
-        let entriesToMeasure = visibleEntries + log.rows.suffix(20)
+        let entriesToMeasure = visibleEntries + feed.log.rows.suffix(20)
         var pen = 3
         for column in columns(feed, state) {
             let widestCell = entriesToMeasure.map { TextWidth.of(column.text($0)) }.max() ?? 1
@@ -183,20 +213,34 @@ enum MessagesPanelView {
             }
             pen += width + 2
         }
-        let bodyWidth = end - pen >= 10 ? end - pen : 0
+        return pen
+    }
+
+    private static func drawBodies(of visibleEntries: [MessageLog.Entry], at pen: Int, _ canvas: inout Canvas) {
+        let end = canvas.size.columns - 1
+        let minBodyWidth = 10
+        let bodyWidth = end - pen >= minBodyWidth ? end - pen : 0
         canvas.put("BODY", .header, column: pen, row: 0, width: bodyWidth)
-        let selectedGroup = feed.isInGroups && log.marks.isEmpty ? log.selected?.group : nil
         for (row, entry) in zip(1..., visibleEntries) {
             let preview = bodyWidth > 0 ? ShownBody(entry.message).preview(width: bodyWidth) : ""
             canvas.put(TextWidth.cutEnd(preview, bodyWidth), .text, column: pen, row: row)
-            if log.marks.contains(entry.number) || entry.group == selectedGroup {
-                canvas.put("✓", .key, column: 1, row: row)
-            }
-            if top + row - 1 == log.cursor, !feed.isInGroups { select(row, &canvas) }
         }
     }
 
-    private static func select(_ row: Int, _ canvas: inout Canvas) {
+    private static func drawMarksAndSelection(
+        of visibleEntries: [MessageLog.Entry], _ feed: MessageFeed, top: Int, _ canvas: inout Canvas
+    ) {
+        let log = feed.log
+        let selectedGroup = feed.isInGroups && log.marks.isEmpty ? log.selected?.group : nil
+        for (row, entry) in zip(1..., visibleEntries) {
+            if log.marks.contains(entry.number) || entry.group == selectedGroup {
+                canvas.put("✓", .key, column: 1, row: row)
+            }
+            if top + row - 1 == log.cursor, !feed.isInGroups { highlightRow(row, &canvas) }
+        }
+    }
+
+    private static func highlightRow(_ row: Int, _ canvas: inout Canvas) {
         canvas.put(">", .key, column: 0, row: row)
         canvas.restyle(Rect(column: 0, row: row, columns: canvas.size.columns, rows: 1), .selection)
     }
@@ -220,7 +264,7 @@ enum MessagesPanelView {
                 canvas.put(group.count.grouped, .text, endingAt: meterWidth + 2 + countWidth, row: row)
                 let label = TextWidth.cutEnd(group.label.prefix(500), canvas.size.columns - meterWidth - countWidth - 4)
                 canvas.put(label, .text, column: meterWidth + 3 + countWidth, row: row)
-                if feed.isInGroups, top + row == log.groupCursor { select(row, &canvas) }
+                if feed.isInGroups, top + row == log.groupCursor { highlightRow(row, &canvas) }
             }
         }
     }

@@ -54,19 +54,29 @@ extension Mutation {
             usesAMQP: order.source == .queue || order.publishes,
             job: .move,
             didEnd: { state, result in
-                let effects =
-                    [QueuesPanel.change { $0.move = nil }]
-                    + (state[QueuesPanel.self].move?.isStopping == true ? [.appendToStatus("; stopped")] : [])
-                    + (order.isRestore ? state.recountTaken : [])
-                guard case .success(.moved(let tally, _)) = result, let holder, state.feed?.ticket == holder else {
-                    return effects
+                var effects = effectsAfterMove(order, state)
+                if case .success(.moved(let tally, _)) = result, let holder, state.feed?.ticket == holder {
+                    effects += removeFromBrowser(tally, of: order, state)
                 }
-                let removeMovedMessages = MessageFeed.changing { feed in
-                    feed.log.remove(tags: tally.gone)
-                    if tally.moved == order.count { feed.log.clearMarks() }
-                }
-                return effects + removeMovedMessages(state)
+                return effects
             })
+    }
+
+    private static func effectsAfterMove(_ order: MoveOrder, _ state: any PanelContext) -> [PanelEffect] {
+        var effects = [QueuesPanel.change { $0.move = nil }]
+        if let move = state[QueuesPanel.self].move, move.isStopping { effects.append(.appendToStatus("; stopped")) }
+        if order.isRestore { effects += state.recountTaken }
+        return effects
+    }
+
+    private static func removeFromBrowser(_ tally: MoveTally, of order: MoveOrder, _ state: any PanelContext)
+        -> [PanelEffect]
+    {
+        let removeMovedMessages = MessageFeed.changing { feed in
+            feed.log.remove(tags: tally.gone)
+            if tally.moved == order.count { feed.log.clearMarks() }
+        }
+        return removeMovedMessages(state)
     }
 }
 

@@ -17,6 +17,7 @@ package struct QueueCopy: Hashable, Sendable {
     private static let statisticsTimeout: Duration = .seconds(20)
     /// How often the queue's count is read during that time.
     private static let pollInterval: Duration = .milliseconds(250)
+    private static let consumerRefusal = "it has a consumer"
 
     package let queue: QueueID
     package let path: String
@@ -84,28 +85,12 @@ package struct QueueCopy: Hashable, Sendable {
     /// Moves the ready messages into the file, and deletes the queue if it is then empty.
     func delete(inPlaceOf original: Mutation) -> Mutation {
         var deletion = mutation(inPlaceOf: original) { context throws(EndpointError) in
-            var tally = try await context.move(order)
-            do throws(EndpointError) {
-                if tally.problem == nil { tally.problem = try await deleteIfEmpty(context, &tally) }
-            } catch {
-                tally.problem = error.message
-                if error.leavesResultUnknown, error != .cancelled {
-                    tally.problem = "it is not known whether the queue is deleted: \(error.message)"
-                    return .moved(tally, by: order)
-                }
-            }
-            tally.problem = tally.problem.map { "the queue is not deleted: \($0)" }
-            return .moved(tally, by: order)
+            .moved(try await moveAndDelete(context), by: order)
         }
         deletion.readBlastRadius = { endpoint, effects throws(EndpointError) in
             let plainRadius = try await original.readBlastRadius(endpoint, effects)
             let queueInfo = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
-            let undo = plainRadius.undo.map {
-                Undo(
-                    target: queue, hint: "brings it back", question: $0.question, button: "Restore",
-                    sentences: $0.sentences.prefix(1) + Self.restoreSentences, steps: $0.steps + [restore],
-                    refusal: $0.refusal)
-            }
+            let undo = plainRadius.undo.map(alsoRestoringMessages)
             let quorumWarning =
                 queueInfo.type == .quorum ? " A message that is published at the last moment is lost." : ""
             return radius(
@@ -114,6 +99,30 @@ package struct QueueCopy: Hashable, Sendable {
                     + quorumWarning)
         }
         return deletion
+    }
+
+    /// If the queue is not deleted, the tally's `problem` says why.
+    private func moveAndDelete(_ context: BrokerServices) async throws(EndpointError) -> MoveTally {
+        var tally = try await context.move(order)
+        do throws(EndpointError) {
+            if tally.problem == nil { tally.problem = try await deleteIfEmpty(context, &tally) }
+        } catch {
+            tally.problem = error.message
+            if error.leavesResultUnknown, error != .cancelled {
+                tally.problem = "it is not known whether the queue is deleted: \(error.message)"
+                return tally
+            }
+        }
+        tally.problem = tally.problem.map { "the queue is not deleted: \($0)" }
+        return tally
+    }
+
+    /// Extends the undo of a plain deletion, which only declares the queue again, to publish the copy too.
+    private func alsoRestoringMessages(_ undo: Undo) -> Undo {
+        Undo(
+            target: queue, hint: "brings it back", question: undo.question, button: "Restore",
+            sentences: undo.sentences.prefix(1) + Self.restoreSentences, steps: undo.steps + [restore],
+            refusal: undo.refusal)
     }
 
     fileprivate static let restoreSentences = [
@@ -131,8 +140,7 @@ package struct QueueCopy: Hashable, Sendable {
         var emptySince: ContinuousClock.Instant?
         // Never delete a queue that has consumers: one may take a message at any moment, and the counts would show that
         // too late.
-        let consumerRefusal = "it has a consumer"
-        if tally.consumers > 0 { return consumerRefusal }
+        if tally.consumers > 0 { return Self.consumerRefusal }
         while true {
             let queueInfo = try await endpoint.listedQueue(queue, withStatistics: false)
             let isClassic = queueInfo.type == nil || queueInfo.type == .classic
@@ -140,17 +148,7 @@ package struct QueueCopy: Hashable, Sendable {
             // A quorum queue's counts lag, so a zero may predate the latest messages. Trust it only after a full
             // statistics interval.
             if let emptySince, isClassic || .now - emptySince >= statisticsLag {
-                // A quorum queue does not support `if-empty`, so run the move once more to check that it is empty.
-                let finalMove = try await context.move(order)
-                tally.moved += finalMove.moved
-                if finalMove.moved > 0 || finalMove.problem != nil {
-                    return finalMove.problem ?? "messages keep arriving"
-                }
-                if finalMove.consumers > 0 { return consumerRefusal }
-                guard !Task.isCancelled else { throw .cancelled }
-                try await endpoint.deleteQueue(
-                    vhost: queue.vhost, name: queue.name, ifEmpty: isClassic, ifUnused: isClassic)
-                return nil
+                return try await deleteAfterFinalMove(context, &tally, isClassic: isClassic)
             }
             let timeout = isClassic ? statisticsLag / 2 : min(Self.statisticsTimeout, statisticsLag * 3)
             if emptySince == nil, .now - start > timeout {
@@ -159,6 +157,23 @@ package struct QueueCopy: Hashable, Sendable {
             }
             do { try await Task.sleep(for: Self.pollInterval) } catch { throw .cancelled }
         }
+    }
+
+    /// Returns why the queue was not deleted; nil if it was.
+    private func deleteAfterFinalMove(_ context: BrokerServices, _ tally: inout MoveTally, isClassic: Bool)
+        async throws(EndpointError) -> String?
+    {
+        // A quorum queue does not support `if-empty`, so run the move once more to check that it is empty.
+        let finalMove = try await context.move(order)
+        tally.moved += finalMove.moved
+        if finalMove.moved > 0 || finalMove.problem != nil {
+            return finalMove.problem ?? "messages keep arriving"
+        }
+        if finalMove.consumers > 0 { return Self.consumerRefusal }
+        guard !Task.isCancelled else { throw .cancelled }
+        try await context.endpoint.deleteQueue(
+            vhost: queue.vhost, name: queue.name, ifEmpty: isClassic, ifUnused: isClassic)
+        return nil
     }
 }
 
@@ -278,33 +293,39 @@ struct ListCopies: PanelRequest {
 
     private func menu(of files: [CopyFile]) -> PanelEffect {
         guard !files.isEmpty else { return .note("no copies in \(folder); a purge can keep one") }
-        let lines = files.map { copy in
-            let age = Figures.age(.seconds(Date().timeIntervalSince(copy.time)))
-            return (
-                TextWidth.padLeft(age, 4) + TextWidth.padLeft(Figures.bytes(copy.bytes), 6) + " ",
-                URL(filePath: copy.path).lastPathComponent
-                    + ((try? copy.queue.get()).map { "  vhost \($0.vhost)" } ?? "")
-            )
-        }
         let menu = ChoiceMenu(
-            title: "Copies: age, size and file", verb: "open", key: "U", choices: lines, cursor: 0
-        ) {
-            index, _ in
-            let commandMenu = ChoiceMenu(
-                title: lines[index].1, verb: "run", key: "U",
-                choices: Command.allCases.map { (" ", $0.title) },
-                cursor: 0
-            ) { choice, state in
-                let command = Command.allCases[choice]
-                if command == .browse { return [.request(OpenFile(path: files[index].path))] }
-                if let refusal = state.writeGuard.refusal(at: state.now) {
-                    return [.refuse("\(command.rawValue): \(refusal)")]
-                }
-                return command == .restore ? [restore(files[index])] : [.confirm(removal(of: files[index]))]
-            }
-            return [.dialog(commandMenu)]
-        }
+            title: "Copies: age, size and file", verb: "open", key: "U", choices: files.map(menuLine), cursor: 0
+        ) { index, _ in [.dialog(commandMenu(for: files[index]))] }
         return .dialog(menu)
+    }
+
+    private func menuLine(for file: CopyFile) -> (mark: String, text: String) {
+        let age = Figures.age(.seconds(Date().timeIntervalSince(file.time)))
+        let ageWidth = 4
+        let sizeWidth = 6
+        let figures = TextWidth.padLeft(age, ageWidth) + TextWidth.padLeft(Figures.bytes(file.bytes), sizeWidth) + " "
+        return (figures, title(of: file))
+    }
+
+    /// The file's name, followed by the vhost of its queue if that is known.
+    private func title(of file: CopyFile) -> String {
+        let fileName = URL(filePath: file.path).lastPathComponent
+        guard let queue = try? file.queue.get() else { return fileName }
+        return fileName + "  vhost \(queue.vhost)"
+    }
+
+    private func commandMenu(for file: CopyFile) -> ChoiceMenu {
+        ChoiceMenu(
+            title: title(of: file), verb: "run", key: "U", choices: Command.allCases.map { (" ", $0.title) }, cursor: 0
+        ) { choice, state in run(Command.allCases[choice], on: file, state) }
+    }
+
+    private func run(_ command: Command, on file: CopyFile, _ state: any PanelContext) -> [PanelEffect] {
+        if command == .browse { return [.request(OpenFile(path: file.path))] }
+        if let refusal = state.writeGuard.refusal(at: state.now) {
+            return [.refuse("\(command.rawValue): \(refusal)")]
+        }
+        return command == .restore ? [restore(file)] : [.confirm(removal(of: file))]
     }
 
     private func restore(_ file: CopyFile) -> PanelEffect {

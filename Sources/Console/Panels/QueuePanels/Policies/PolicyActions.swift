@@ -140,20 +140,7 @@ extension Form {
                 .arguments(.definition, existingPolicy?.definition ?? [:], known: .policyKeys),
             ] + (choosesKind ? [operatorField] : []), at: now
         ) { fields throws(Problem) in
-            try check(newName: fields[.name].text, field: .name, of: "policy", taken: [])
-            if fields[.vhost].text.isEmpty { throw Problem(.vhost, "a vhost is required; the default one is \"/\"") }
-            try check(expression: fields[.pattern].text, field: .pattern)
-            guard let priority = Int(fields[.priority].text) else {
-                throw Problem(.priority, "enter a whole number; the highest priority applies")
-            }
-            let definition = try arguments(fields[.definition].text, field: .definition, known: .policyKeys)
-            if definition.isEmpty { throw Problem(.definition, "a setting is required, such as max-length=1000") }
-            if let endpoint, !endpoint.mirrorsQueues, definition.keys.contains(where: { $0.hasPrefix("ha-") }) {
-                throw Problem(.definition, "\(endpoint.productTitle) does not mirror queues: use quorum queues instead")
-            }
-            var policy = PolicyInfo(
-                vhost: fields[.vhost].text, name: fields[.name].text, pattern: fields[.pattern].text,
-                appliesTo: fields[.appliesTo].text, priority: priority, definition: definition)
+            var policy = try checkedPolicy(from: fields, endpoint: endpoint)
             policy.isOperator = existingPolicy?.isOperator ?? fields[.isOperator].isOn
             if policy.isOperator, policy.appliesTo == "exchanges" {
                 throw Problem(.appliesTo, "an operator policy applies only to queues")
@@ -163,5 +150,24 @@ extension Form {
             }
             return .setPolicy(policy)
         }
+    }
+
+    private static func checkedPolicy(from fields: [Field], endpoint: EndpointCapabilities?) throws(Problem)
+        -> PolicyInfo
+    {
+        try check(newName: fields[.name].text, field: .name, of: "policy", taken: [])
+        if fields[.vhost].text.isEmpty { throw Problem(.vhost, "a vhost is required; the default one is \"/\"") }
+        try check(expression: fields[.pattern].text, field: .pattern)
+        guard let priority = Int(fields[.priority].text) else {
+            throw Problem(.priority, "enter a whole number; the highest priority applies")
+        }
+        let definition = try arguments(fields[.definition].text, field: .definition, known: .policyKeys)
+        if definition.isEmpty { throw Problem(.definition, "a setting is required, such as max-length=1000") }
+        if let endpoint, !endpoint.mirrorsQueues, definition.keys.contains(where: { $0.hasPrefix("ha-") }) {
+            throw Problem(.definition, "\(endpoint.productTitle) does not mirror queues: use quorum queues instead")
+        }
+        return PolicyInfo(
+            vhost: fields[.vhost].text, name: fields[.name].text, pattern: fields[.pattern].text,
+            appliesTo: fields[.appliesTo].text, priority: priority, definition: definition)
     }
 }

@@ -70,6 +70,18 @@ package struct ClusterSnapshot: Hashable, Sendable {
         if impact.stopsCluster {
             sentences.append("The cluster loses its majority: all replicated queues stop until a node is back.")
         }
+        sentences += Self.queueSentences(for: fault, impact)
+        if impact.isHarmless {
+            sentences.append(fault.isRepair ? fault.repairSentence : "No queue stops and none loses its leader.")
+        }
+        if let caveat = Self.caveat(for: fault) { sentences.append(caveat) }
+        sentences.append(readSentence(age))
+        return sentences
+    }
+
+    /// One sentence for each way in which the fault affects queues.
+    private static func queueSentences(for fault: Fault, _ impact: FaultImpact) -> [String] {
+        var sentences: [String] = []
         func add(_ queues: [QueueID], _ singular: String, _ plural: String) {
             if !queues.isEmpty { sentences.append(Self.list(queues) + " " + (queues.count == 1 ? singular : plural)) }
         }
@@ -87,20 +99,16 @@ package struct ClusterSnapshot: Hashable, Sendable {
                 impact.transient, "is not durable, and is lost with its messages.",
                 "are not durable, and are lost with their messages.")
         }
-        if impact.isHarmless {
-            sentences.append(fault.isRepair ? fault.repairSentence : "No queue stops and none loses its leader.")
-        }
-        if case .node(_, .powerLoss) = fault {
-            sentences.append("Data that was not synced to disk is lost. Confirmed messages were synced.")
-        }
-        if case .link(_, _, .cut) = fault {
-            sentences.append("Clients on either node may be unable to reach queues led by the other.")
-        }
-        if case .link(_, _, .slow) = fault {
-            sentences.append("Confirms that need both nodes take \(LinkFault.slowMilliseconds) ms longer each way.")
-        }
-        sentences.append(readSentence(age))
         return sentences
+    }
+
+    private static func caveat(for fault: Fault) -> String? {
+        switch fault {
+        case .node(_, .powerLoss): "Data that was not synced to disk is lost. Confirmed messages were synced."
+        case .link(_, _, .cut): "Clients on either node may be unable to reach queues led by the other."
+        case .link(_, _, .slow): "Confirms that need both nodes take \(LinkFault.slowMilliseconds) ms longer each way."
+        default: nil
+        }
     }
 
     /// How many quorum queues each node leads, and what rebalancing the leaders does.

@@ -69,14 +69,14 @@ extension Mutation {
             target: order.from, changes: [.convertQueue(order.from)], kind: .conversion,
             readBlastRadius: { _, effects in BlastRadius { _ in effects.planDetails } },
             refusal: move.refusal, willStart: move.willStart,
-            perform: converting(order), usesAMQP: true, job: .move, didEnd: move.didEnd)
+            perform: conversionWork(order), usesAMQP: true, job: .move, didEnd: move.didEnd)
         var readdressing = order
         readdressing.allowsReaddressing = true
-        conversion.performAtOwnRisk = converting(readdressing)
+        conversion.performAtOwnRisk = conversionWork(readdressing)
         return conversion
     }
 
-    private static func converting(_ order: MoveOrder) -> Work {
+    private static func conversionWork(_ order: MoveOrder) -> Work {
         { context throws(EndpointError) in
             guard let mover = context.mover as? any QueueLocking else {
                 throw .notBegun("the conversion", reason: "no AMQP address is known")

@@ -59,10 +59,16 @@ extension QueueCounts.Missing {
 
 extension MonitorState {
     /// Whether only the counts of a listed queue are known.
-    package func hasOnlyCounts(of id: QueueID) -> Bool { counted.map { $0.readAt[id] == nil } ?? false }
+    package func hasOnlyCounts(of id: QueueID) -> Bool {
+        guard let counted else { return false }
+        return counted.readAt[id] == nil
+    }
 
     /// Whether the list has all queues with all their figures.
-    var hasAllQueues: Bool { queues.value.map { counted == nil && $0.itemCount >= $0.totalCount } ?? false }
+    var hasAllQueues: Bool {
+        guard let page = queues.value, counted == nil else { return false }
+        return page.itemCount >= page.totalCount
+    }
 
     /// Whether the lists, and everything else that the queues' rows are built from, are the same as in `old`.
     package func hasSameLists(as old: MonitorState) -> Bool {

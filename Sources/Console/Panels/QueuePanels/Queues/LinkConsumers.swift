@@ -26,7 +26,7 @@ enum LinkConsumers {
     /// Adds the links to the request for the open queue, if the queue has any and the broker lists them.
     static func request(_ target: DetailTarget, _ id: QueueID, _ monitor: MonitorState) -> DetailTarget {
         guard let queue = monitor.queue.value, queue.id == id, monitor.capabilities?.listsSessions == true,
-            queue.consumerDetails?.contains(where: \.isLink) == true
+            let consumers = queue.consumerDetails, consumers.contains(where: \.isLink)
         else { return target }
         return .withLinks(target, of: id)
     }

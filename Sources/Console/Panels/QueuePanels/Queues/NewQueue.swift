@@ -20,40 +20,14 @@ private struct NewQueue {
         try Form.check(name: id.name, field: .name, what: "a queue")
         if id.vhost.isEmpty { throw Form.Problem(.vhost, "a vhost is required; the default one is \"/\"") }
         let type = QueueType(rawValue: fields[.type].text)
-        if type != .classic, !fields[.durable].isOn {
-            throw Form.Problem(.durable, "a \(type) queue is always durable")
-        }
-        if type != .classic, fields[.autoDelete].isOn {
-            throw Form.Problem(.autoDelete, "a \(type) queue cannot be auto-delete")
-        }
+        try Self.checkFlags(fields, for: type)
+        if type == .stream { try Self.checkStreamFields(fields) }
         let declaredType = type == .classic && !namesClassic ? nil : type
-        var arguments: [String: JSONValue] = [:]
-        if type == .stream {
-            for key in [FieldKey.deadLetterQueue, .maxLength, .messageTTL] {
-                let isSet = key == .deadLetterQueue ? fields[key].isOn : !fields[key].text.isEmpty
-                if isSet {
-                    throw Form.Problem(key, "a stream has none; set x-max-age or x-max-length-bytes in the arguments")
-                }
-            }
-        }
-        if let length = try Self.number(fields[.maxLength], of: "messages") {
-            // The default, drop-head, would discard messages that their publishers believe were delivered.
-            arguments["x-max-length"] = .integer(length)
-            arguments["x-overflow"] = "reject-publish"
-        }
-        arguments["x-message-ttl"] = try Self.number(fields[.messageTTL], of: "seconds").map { .integer($0 * 1_000) }
+        var arguments = try Self.limitArguments(fields)
         if fields[.deadLetterQueue].isOn {
             let name = id.name + ".dlq"
             try Form.check(name: name, field: .name, what: "the dead-letter queue")
-            // The default exchange reaches every queue by its name, so no exchange or binding is needed.
-            arguments["x-dead-letter-exchange"] = ""
-            arguments["x-dead-letter-routing-key"] = .string(name)
-            // Without these a quorum queue may lose dead letters
-            // (https://www.rabbitmq.com/docs/quorum-queues#dead-lettering).
-            if type == .quorum {
-                arguments["x-dead-letter-strategy"] = "at-least-once"
-                arguments["x-overflow"] = "reject-publish"
-            }
+            arguments.merge(Self.deadLetterArguments(to: name, for: type)) { $1 }
             // Lift the dead-letter queue's delivery limit. A dead letter keeps its delivery count, so RabbitMQ 4's
             // default limit would drop it the first time that it is browsed.
             let noLimit: [String: JSONValue] =
@@ -68,6 +42,51 @@ private struct NewQueue {
         settings = QueueSettings(
             durable: fields[.durable].isOn, autoDelete: fields[.autoDelete].isOn, type: declaredType,
             arguments: arguments)
+    }
+
+    private static func checkFlags(_ fields: [Form.Field], for type: QueueType) throws(Form.Problem) {
+        if type != .classic, !fields[.durable].isOn {
+            throw Form.Problem(.durable, "a \(type) queue is always durable")
+        }
+        if type != .classic, fields[.autoDelete].isOn {
+            throw Form.Problem(.autoDelete, "a \(type) queue cannot be auto-delete")
+        }
+    }
+
+    /// Refuses the settings that a stream does not support.
+    private static func checkStreamFields(_ fields: [Form.Field]) throws(Form.Problem) {
+        for key in [FieldKey.deadLetterQueue, .maxLength, .messageTTL] {
+            let isSet = key == .deadLetterQueue ? fields[key].isOn : !fields[key].text.isEmpty
+            if isSet {
+                throw Form.Problem(key, "a stream has none; set x-max-age or x-max-length-bytes in the arguments")
+            }
+        }
+    }
+
+    /// The arguments for the maximum length and the message TTL.
+    private static func limitArguments(_ fields: [Form.Field]) throws(Form.Problem) -> [String: JSONValue] {
+        var arguments: [String: JSONValue] = [:]
+        if let length = try Self.number(fields[.maxLength], of: "messages") {
+            // The default, drop-head, would discard messages that their publishers believe were delivered.
+            arguments["x-max-length"] = .integer(length)
+            arguments["x-overflow"] = "reject-publish"
+        }
+        arguments["x-message-ttl"] = try Self.number(fields[.messageTTL], of: "seconds").map { .integer($0 * 1_000) }
+        return arguments
+    }
+
+    private static func deadLetterArguments(to name: String, for type: QueueType) -> [String: JSONValue] {
+        var arguments: [String: JSONValue] = [:]
+        // The default exchange reaches every queue by its name, so no exchange or binding is needed.
+        arguments["x-dead-letter-exchange"] = ""
+        arguments["x-dead-letter-routing-key"] = .string(name)
+        // Without these a quorum queue may lose dead letters
+        // (https://www.rabbitmq.com/docs/quorum-queues#dead-lettering).
+        if type == .quorum {
+            arguments["x-dead-letter-strategy"] = "at-least-once"
+            arguments["x-overflow"] = "reject-publish"
+        }
+        return arguments
     }
 
     private static func number(_ field: Form.Field, of unit: String) throws(Form.Problem) -> Int? {
@@ -170,6 +189,15 @@ extension PanelContext {
     package func declaration(of order: QueueOrder) throws(Form.Problem) -> (Mutation, summary: [String]) {
         var form = Form.declareQueue(
             vhost: order.id.vhost, among: monitor.vhosts.value ?? [], endpoint: monitor.capabilities, at: now)
+        let filledFields = try fields(of: order)
+        form.fields = filledFields + form.fields.filter { field in !filledFields.contains { $0.key == field.key } }
+        guard case .change(let mutation) = try form.make(form.fields) else {
+            preconditionFailure("the form that declares a queue has no second step")
+        }
+        return (mutation, form.summary)
+    }
+
+    private func fields(of order: QueueOrder) throws(Form.Problem) -> [Form.Field] {
         let texts: [(key: FieldKey, text: String)] = [
             (.name, order.id.name), (.vhost, order.id.vhost), (.arguments, order.arguments.joined(separator: " ")),
             (.maxLength, order.maxLength?.description ?? ""), (.messageTTL, order.messageTTL?.description ?? ""),
@@ -189,10 +217,6 @@ extension PanelContext {
             }
             filledFields.append(.choice(.type, types, type))
         }
-        form.fields = filledFields + form.fields.filter { field in !filledFields.contains { $0.key == field.key } }
-        guard case .change(let mutation) = try form.make(form.fields) else {
-            preconditionFailure("the form that declares a queue has no second step")
-        }
-        return (mutation, form.summary)
+        return filledFields
     }
 }

@@ -58,7 +58,7 @@ struct PaneGrid {
             let contentWidth = lines.reduce(titleWidth) { max($0, $1.width) }
             // The border and its padding take four columns and two rows.
             let neededWidth = min(width, contentWidth + 4)
-            let fitsInLastBand = bands.last.map { $0.width + neededWidth <= width } == true
+            let fitsInLastBand = if let lastBand = bands.last { lastBand.width + neededWidth <= width } else { false }
             var band = fitsInLastBand ? bands.removeLast() : Band()
             band.panes.append((pane, neededWidth))
             band.rows = max(band.rows, lines.count + 2)

@@ -83,40 +83,18 @@ extension PanelContext {
         let markedQueues = markedRows.compactMap(\.queue)
         let eligibleQueues = markedQueues.filter { refusal($0) == nil }
         let firstRefused = markedQueues.first { refusal($0) != nil }
-        let ready = eligibleQueues.reduce(0) { $0.addingReportingOverflow($1.messagesReady ?? 0).partialValue }
-        let unacked = eligibleQueues.reduce(0) {
-            $0.addingReportingOverflow($1.messagesUnacknowledged ?? 0).partialValue
-        }
-        let uncountedQueues = eligibleQueues.count { both($0.messagesReady, $0.messagesUnacknowledged) == nil }
-        func figure(_ count: Int) -> String { (uncountedQueues > 0 ? "at least " : "") + count.grouped }
-        func queuesText(_ count: Int) -> String { count.counting("queue") }
-        let count = queuesText(eligibleQueues.count)
-        let loss =
-            change == .purge
-            ? "Purges \(figure(ready)) ready; \(figure(unacked)) unacked stay"
-            : "Deletes the queues with \(figure(ready)) ready and \(figure(unacked)) unacked"
-        let heldBackCount = eligibleQueues.reduce(0) { $0 &+ $1.heldBack }
-        var extraSentences = BlastRadius.sentences(heldBack: heldBackCount, isPurge: change == .purge)
+        let totals = MessageTotals(of: eligibleQueues)
+        let count = eligibleQueues.count.counting("queue")
+        let loss = totals.lossText(of: change)
+        var extraSentences = BlastRadius.sentences(heldBack: totals.heldBack, isPurge: change == .purge)
         if let firstRefused, let reason = refusal(firstRefused) {
             let otherRefusedCount = markedQueues.count - eligibleQueues.count - 1
             let more = otherRefusedCount > 0 ? ", and \(otherRefusedCount.grouped) more" : ""
             extraSentences.append("Left out: \(firstRefused.name) (\(reason))\(more).")
         }
-        // On a broker with many queues, a row may have only its counts. Such a queue might be a stream, or hold delayed
-        // messages.
-        let uncheckedCount = eligibleQueues.count { monitor.hasOnlyCounts(of: $0.id) }
-        let hasManyMessages = ready &+ unacked &+ heldBackCount > BlastRadius.typedNameLimit
-        let typingReason: String? =
-            if uncountedQueues > 0 {
-                "No message count for \(queuesText(uncountedQueues))"
-            } else if hasManyMessages {
-                "Many messages"
-            } else if uncheckedCount > 0 {
-                "\(queuesText(uncheckedCount)) not checked yet"
-            } else {
-                nil
-            }
+
         let ids = eligibleQueues.map(\.id)
+        let typingReason = reasonToType(before: eligibleQueues, totals)
         let withoutCopies = BulkDialog.Variant(mutations: ids.map { change.mutation($0) }, typingReason: typingReason) {
             [extraSentences] age in ["\(loss) (as listed \(age) ago)."] + extraSentences
         }
@@ -124,7 +102,7 @@ extension PanelContext {
         var question = BulkDialog(
             "\(verb) \(count)?", button: verb, withoutCopies,
             keepingCopies: keepingCopies(
-                change, eligibleQueues, leftOut: Array(extraSentences.suffix(firstRefused == nil ? 0 : 1))),
+                change, eligibleQueues, refusalSentences: Array(extraSentences.suffix(firstRefused == nil ? 0 : 1))),
             listedAt: monitor.queuesCountedAt, at: now)
         question.objects = eligibleQueues.map { queue in
             "\(queue.name) in vhost \(queue.vhost): \(queue.messagesReady.map(\.grouped) ?? "an unknown number") ready"
@@ -132,8 +110,20 @@ extension PanelContext {
         return question
     }
 
+    /// Why the user must type to confirm a change of these queues; nil if a key press is enough.
+    private func reasonToType(before queues: [QueueInfo], _ totals: MessageTotals) -> String? {
+        if totals.uncountedQueues > 0 { return "No message count for \(totals.uncountedQueues.counting("queue"))" }
+        if totals.ready &+ totals.unacked &+ totals.heldBack > BlastRadius.typedNameLimit { return "Many messages" }
+        // On a broker with many queues, a row may have only its counts. Such a queue might be a stream, or hold delayed
+        // messages.
+        let uncheckedCount = queues.count { monitor.hasOnlyCounts(of: $0.id) }
+        return uncheckedCount > 0 ? "\(uncheckedCount.counting("queue")) not checked yet" : nil
+    }
+
     /// The same changes with a copy of each queue; nil if copies are not allowed, or if a stream is among the queues.
-    private func keepingCopies(_ change: QueueChange, _ queues: [QueueInfo], leftOut: [String]) -> BulkDialog.Variant? {
+    private func keepingCopies(_ change: QueueChange, _ queues: [QueueInfo], refusalSentences: [String]) -> BulkDialog
+        .Variant?
+    {
         let copies = queues.compactMap { $0.isStream ? nil : copy(of: $0.id) }
         guard copies.count == queues.count, let directory = copies.first?.directory else { return nil }
         var sentences = [
@@ -147,7 +137,30 @@ extension PanelContext {
             sentences.append("A message that is published to a quorum queue at the last moment is lost.")
         }
         return BulkDialog.Variant(mutations: copies.map(change.mutation(keeping:))) { [sentences] _ in
-            sentences + leftOut
+            sentences + refusalSentences
         }
+    }
+}
+
+/// The messages in the queues of a bulk purge or deletion.
+private struct MessageTotals {
+    let ready: Int
+    let unacked: Int
+    let heldBack: Int
+    /// The number of queues for which the broker has reported no counts.
+    let uncountedQueues: Int
+
+    init(of queues: [QueueInfo]) {
+        ready = queues.reduce(0) { $0 &+ ($1.messagesReady ?? 0) }
+        unacked = queues.reduce(0) { $0 &+ ($1.messagesUnacknowledged ?? 0) }
+        heldBack = queues.reduce(0) { $0 &+ $1.heldBack }
+        uncountedQueues = queues.count { both($0.messagesReady, $0.messagesUnacknowledged) == nil }
+    }
+
+    func lossText(of change: QueueChange) -> String {
+        func figure(_ count: Int) -> String { (uncountedQueues > 0 ? "at least " : "") + count.grouped }
+        return change == .purge
+            ? "Purges \(figure(ready)) ready; \(figure(unacked)) unacked stay"
+            : "Deletes the queues with \(figure(ready)) ready and \(figure(unacked)) unacked"
     }
 }

@@ -53,14 +53,24 @@ enum QueueDetailView {
         let layout = Layout(row, state)
         canvas.draw(box, in: layout.summary) { inner in
             drawFigures(row, state, &inner)
-            var pen = 0
-            for text in ["vhost \(ref.id.vhost)"] + traits(row.queue)
-            where pen + TextWidth.of(text) <= inner.size.columns {
-                pen += inner.put(text, .dim, column: pen, row: 1) + 2
-            }
+            drawTraits(["vhost \(ref.id.vhost)"] + traits(row.queue), &inner)
             layout.words.draw(in: Rect(inner.size).below(2), &inner)
         }
         TimeChart.draw(QueueCharts.all(ref, state.monitor), state, in: layout.charts, &canvas)
+        drawPanes(layout, state, &canvas)
+    }
+
+    /// Draws the traits that fit on the second row.
+    private static func drawTraits(_ traits: [String], _ canvas: inout Canvas) {
+        var pen = 0
+        for text in traits
+        where pen + TextWidth.of(text) <= canvas.size.columns {
+            pen += canvas.put(text, .dim, column: pen, row: 1) + 2
+        }
+    }
+
+    /// Draws all panes if they fit in a grid, and otherwise the selected pane with tabs.
+    private static func drawPanes(_ layout: Layout, _ state: any PanelContext, _ canvas: inout Canvas) {
         guard layout.grid != nil else {
             drawTabs(state, in: layout.panes, &canvas)
             return drawLines(state.queuePane, state, in: TitledBox.inside(layout.panes), &canvas)

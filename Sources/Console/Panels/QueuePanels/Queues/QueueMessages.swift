@@ -14,7 +14,7 @@ struct QueueMessages {
     init(_ queue: QueueInfo, _ endpoint: EndpointCapabilities?) {
         // LavinMQ accepts the type "quorum", and otherwise ignores it.
         if queue.type == .quorum, endpoint?.product != .lavinMQ {
-            add("delivery limit", Self.limit(queue, endpoint))
+            add("delivery limit", Self.limitText(queue, endpoint))
             if let retry = queue.delayedRetry { add("delayed retry", Self.words(retry: retry)) }
         }
         if let delayedCount = queue.messagesDelayed, delayedCount > 0 {
@@ -41,7 +41,7 @@ struct QueueMessages {
         lines.append(.row(TextWidth.padRight(label, 16) + text, role, nil))
     }
 
-    private static func limit(_ queue: QueueInfo, _ endpoint: EndpointCapabilities?) -> String {
+    private static func limitText(_ queue: QueueInfo, _ endpoint: EndpointCapabilities?) -> String {
         let broker = endpoint ?? EndpointCapabilities(product: .warren, version: "")
         guard let limit = QueueBehaviour(queue, on: broker).deliveryLimit?.limit else {
             return "none: a message may return forever"
@@ -87,8 +87,10 @@ extension QueueInfo {
 
     /// The counts of delayed messages and dead letters for the line above the charts. Counts of 0 are omitted.
     var heldBackFigures: [(String, String)] {
-        [("delayed", self.messagesDelayed), ("dead letters", self.messagesDeadLettered)].filter { $0.1 ?? 0 > 0 }
-            .map { ($0.0, Figures.count($0.1)) }
+        let counts = [
+            (label: "delayed", count: self.messagesDelayed), (label: "dead letters", count: self.messagesDeadLettered),
+        ]
+        return counts.filter { ($0.count ?? 0) > 0 }.map { ($0.label, Figures.count($0.count)) }
     }
 
     /// How many dead letters RabbitMQ forwards at a time (`dead_letter_worker_consumer_prefetch`).
@@ -116,7 +118,10 @@ extension QueueInfo {
 
     /// The ready messages by priority, the highest first.
     fileprivate var priorities: [(priority: Int, count: Int)] {
-        (self.messagesByPriority ?? [:]).compactMap { both(Int($0.key), $0.value) }.sorted { $0.0 > $1.0 }
+        let counts: [(priority: Int, count: Int)] = (self.messagesByPriority ?? [:]).compactMap {
+            both(Int($0.key), $0.value)
+        }
+        return counts.sorted { $0.priority > $1.priority }
     }
 }
 

@@ -108,7 +108,9 @@ extension BlastRadius {
             allowsOptions: queue.type == nil || queue.type == .classic,
             undo: .declaring(queue, bindings: effects.bindings, exchanges: effects.exchanges), effects: effects
         ) { age in
-            var sentences = ["Deletes the queue with \(number(ready)) ready and \(number(unacked)) unacked (\(age))."]
+            var sentences = [
+                "Deletes the queue with \(countText(ready)) ready and \(countText(unacked)) unacked (\(age))."
+            ]
             sentences += Self.sentences(heldBack: queue.heldBack)
             if let consumers = queue.consumers, consumers > 0 {
                 sentences.append(consumers == 1 ? "1 consumer is cancelled." : "\(consumers) consumers are cancelled.")
@@ -118,7 +120,7 @@ extension BlastRadius {
         }
     }
 
-    private static func number(_ count: Int?) -> String { count.map(\.grouped) ?? "an unknown number of" }
+    private static func countText(_ count: Int?) -> String { count.map(\.grouped) ?? "an unknown number of" }
 }
 
 extension Undo {

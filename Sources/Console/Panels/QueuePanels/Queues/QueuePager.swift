@@ -94,40 +94,62 @@ struct QueuePager: ListArranger {
 
     func summary(_ scope: ListScope, _ state: any PanelContext) -> [(String, ThemeRole)] {
         guard let page = state.monitor.queues.value else { return [] }
-        let list = state.list
-        let filter = Filter<QueueInfo>(unchecked: state.list.filter)
-        let isFilterUnsent = !list.filter.isEmpty && state.pageRequest.nameFilter.isEmpty
-        let isLocal = filter.hasLocalPart || isFilterUnsent
-        var parts: [(String, ThemeRole)] = []
-        if scope.isWhole {
-            // A filter that is applied here leaves fewer queues than the broker has returned.
-            parts.append(
-                (list.panel.count(isLocal ? list.rows.count : scope.filtered, of: scope.total), .title))
-        } else {
-            let firstRow = (page.page - 1) * page.pageSize + 1
-            let range = "\(firstRow.grouped)–\((firstRow + scope.loaded - 1).grouped)"
-            parts.append(("\(range) of \(scope.filtered.grouped) queues", .title))
-            parts.append(("page \(page.page)/\(page.pageCount)", .dim))
-        }
-        if page.isUnsorted {
-            let sortNote = scope.isWhole ? "sorted locally" : "only this page is sorted"
-            parts.append(("\(sortNote): the broker could not sort", .warning))
-        }
-        if localOrder(list.order) != nil, !scope.isWhole { parts.append(("only this page is sorted", .warning)) }
+        var parts = countParts(page, scope, state) + sortWarnings(page, scope, state)
         if state[QueuesPanel.self].isFolded { parts.append(("folded", .badge)) }
-        let countedQueues = state.monitor.counted
-        if !list.filter.isEmpty {
-            parts.append((filter.isEmpty ? "filter \(list.filter)" : filter.words, .badge))
-            let filtersOnlyThisPage = countedQueues.map { $0.filter != list.filter } ?? isLocal
-            if filtersOnlyThisPage, !scope.isWhole {
-                parts.append(("\(list.rows.count.grouped) on this page match", .warning))
-            }
-        }
-        parts += countedQueues?.summary(state) ?? []
+        parts += filterParts(scope, state)
+        parts += state.monitor.counted?.summary(state) ?? []
         if state.monitor.wantedQueues != state.monitor.listedQueues, state.monitor.queues.error == nil {
             parts.append(("loading …", .dim))
         }
         return parts
+    }
+
+    /// The number of queues, or the range and the page number if they do not fit on one page.
+    private func countParts(_ page: Page<QueueInfo>, _ scope: ListScope, _ state: any PanelContext) -> [(
+        String, ThemeRole
+    )] {
+        if scope.isWhole {
+            // A filter that is applied here leaves fewer queues than the broker has returned.
+            let count = filtersLocally(state) ? state.list.rows.count : scope.filtered
+            return [(state.list.panel.count(count, of: scope.total), .title)]
+        }
+        let firstRow = (page.page - 1) * page.pageSize + 1
+        let range = "\(firstRow.grouped)–\((firstRow + scope.loaded - 1).grouped)"
+        return [
+            ("\(range) of \(scope.filtered.grouped) queues", .title), ("page \(page.page)/\(page.pageCount)", .dim),
+        ]
+    }
+
+    private func sortWarnings(_ page: Page<QueueInfo>, _ scope: ListScope, _ state: any PanelContext) -> [(
+        String, ThemeRole
+    )] {
+        var parts: [(String, ThemeRole)] = []
+        if page.isUnsorted {
+            let sortNote = scope.isWhole ? "sorted locally" : "only this page is sorted"
+            parts.append(("\(sortNote): the broker could not sort", .warning))
+        }
+        if localOrder(state.list.order) != nil, !scope.isWhole { parts.append(("only this page is sorted", .warning)) }
+        return parts
+    }
+
+    /// The filter, with a warning if it was applied only to the loaded page.
+    private func filterParts(_ scope: ListScope, _ state: any PanelContext) -> [(String, ThemeRole)] {
+        let list = state.list
+        guard !list.filter.isEmpty else { return [] }
+        let filter = Filter<QueueInfo>(unchecked: list.filter)
+        var parts: [(String, ThemeRole)] = [(filter.isEmpty ? "filter \(list.filter)" : filter.words, .badge)]
+        let filtersOnlyThisPage =
+            if let counted = state.monitor.counted { counted.filter != list.filter } else { filtersLocally(state) }
+        if filtersOnlyThisPage, !scope.isWhole {
+            parts.append(("\(list.rows.count.grouped) on this page match", .warning))
+        }
+        return parts
+    }
+
+    /// Whether the console applies the filter, or a part of it, instead of the broker.
+    private func filtersLocally(_ state: any PanelContext) -> Bool {
+        let isFilterUnsent = !state.list.filter.isEmpty && state.pageRequest.nameFilter.isEmpty
+        return Filter<QueueInfo>(unchecked: state.list.filter).hasLocalPart || isFilterUnsent
     }
 }
 

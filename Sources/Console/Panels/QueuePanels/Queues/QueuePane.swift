@@ -34,19 +34,9 @@ package enum QueuePane: String, CaseIterable, Sendable {
     package static func lines(_ pane: QueuePane, _ state: any PanelContext) -> [ObjectDetail.Line] {
         switch pane {
         case .consumers:
-            guard let consumers = state.targetRow?.queue.consumerDetails else {
-                return [
-                    .row(state.monitor.areStatisticsOff ? "unknown: statistics are off" : "not loaded yet", .dim, nil)
-                ]
-            }
-            if consumers.isEmpty { return [.row("no consumers", .dim, nil)] }
-            return LinkConsumers.lines(consumers, detail(state)?.links) {
-                table($0, width: state.panelSize.columns - 6)
-            }
+            return consumerLines(state)
         case .bindings:
-            if let error = state.monitor.detail.error { return [.row(error.message, .critical, nil)] }
-            guard let bindings = bindings(state) else { return [.row("loading …", .dim, nil)] }
-            return bindings.map { .row($0.line(to: .source), .text, $0.link(to: .source)) }
+            return bindingLines(state)
         case .members:
             guard let queue = state.targetRow?.queue else { return [.row("not loaded yet", .dim, nil)] }
             return QueueMembers(queue, detail(state)).lines
@@ -54,24 +44,46 @@ package enum QueuePane: String, CaseIterable, Sendable {
             guard let queue = state.targetRow?.queue else { return [.row("not loaded yet", .dim, nil)] }
             return QueueMessages(queue, state.monitor.capabilities).lines
         case .path:
-            guard state.canReadPaths else {
-                return [
-                    .row("not shown in a replay, or for more than \(QueuePath.maxQueues.grouped) queues", .dim, nil)
-                ]
-            }
-            let path = state[QueuesPanel.self].path
-            switch path?.queue == state.targetQueue ? path?.lines : nil {
-            case .success(let lines)?: return lines
-            case .failure(let error)?: return [.row(error.message, .critical, nil)]
-            case nil: return [.row("loading …", .dim, nil)]
-            }
+            return pathLines(state)
         case .settings:
-            guard let rules = rules(state) else { return [.row("not loaded yet", .dim, nil)] }
+            guard let rules = settingsLines(state) else { return [.row("not loaded yet", .dim, nil)] }
             return rules.isEmpty ? [.row("no arguments and no policy", .dim, nil)] : rules
         }
     }
 
-    private static func rules(_ state: any PanelContext) -> [ObjectDetail.Line]? {
+    private static func consumerLines(_ state: any PanelContext) -> [ObjectDetail.Line] {
+        guard let consumers = state.targetRow?.queue.consumerDetails else {
+            return [
+                .row(state.monitor.areStatisticsOff ? "unknown: statistics are off" : "not loaded yet", .dim, nil)
+            ]
+        }
+        if consumers.isEmpty { return [.row("no consumers", .dim, nil)] }
+        return LinkConsumers.lines(consumers, detail(state)?.links) {
+            table($0, width: state.panelSize.columns - 6)
+        }
+    }
+
+    private static func bindingLines(_ state: any PanelContext) -> [ObjectDetail.Line] {
+        if let error = state.monitor.detail.error { return [.row(error.message, .critical, nil)] }
+        guard let bindings = bindings(state) else { return [.row("loading …", .dim, nil)] }
+        return bindings.map { .row($0.line(to: .source), .text, $0.link(to: .source)) }
+    }
+
+    private static func pathLines(_ state: any PanelContext) -> [ObjectDetail.Line] {
+        guard state.canReadPaths else {
+            return [
+                .row("not shown in a replay, or for more than \(QueuePath.maxQueues.grouped) queues", .dim, nil)
+            ]
+        }
+        let path = state[QueuesPanel.self].path
+        switch path?.queue == state.targetQueue ? path?.lines : nil {
+        case .success(let lines)?: return lines
+        case .failure(let error)?: return [.row(error.message, .critical, nil)]
+        case nil: return [.row("loading …", .dim, nil)]
+        }
+    }
+
+    private static func settingsLines(_ state: any PanelContext) -> [ObjectDetail.Line]? {
         state.targetRow.map { SettingsInForce($0.queue, detail(state)?.policies ?? []).lines }
     }
 

@@ -33,7 +33,7 @@ struct QueuePath: Sendable {
         self.forwarders = forwarders
         addSources(of: name, isQueue: true, depth: 0, ancestors: [])
         for source in topology.deadLetterSources(of: name).prefix(Self.maxBranches) {
-            add("← dead letters of \(source)\(delay(in: source))", opens: source, isQueue: true)
+            add("← dead letters of \(source)\(delayText(in: source))", opens: source, isQueue: true)
         }
         if lines.isEmpty { lines = [.row("← only the default exchange, by the queue's name", .dim, nil)] }
         if !sources.isEmpty, publishers.values.allSatisfy(\.isEmpty) {
@@ -41,14 +41,18 @@ struct QueuePath: Sendable {
                 .row("  No publishers are reported. RabbitMQ reports them only with rates_mode = detailed.", .dim, nil))
         }
         add("→ consumer", consumers.compactMap(\.channelDetails), depth: 0)
-        let consumingForwarders = forwarders.all.filter { $0.consumes(QueueID(vhost: topology.vhost, name: name)) }
-        for forwarder in consumingForwarders.prefix(Self.maxBranches) {
-            add("→", forwarder, "to", forwarder.destination, depth: 0)
-        }
+        addForwarders(consuming: name)
         addFailures(of: name, depth: 0, ancestors: [name])
         if let gap = forwarders.gap {
             lines.append(
                 .row("  Shovels and federation links may be missing: \(gap).", .dim, nil))
+        }
+    }
+
+    private mutating func addForwarders(consuming name: String) {
+        let consumingForwarders = forwarders.all.filter { $0.consumes(QueueID(vhost: topology.vhost, name: name)) }
+        for forwarder in consumingForwarders.prefix(Self.maxBranches) {
+            add("→", forwarder, "to", forwarder.destination, depth: 0)
         }
     }
 
@@ -75,7 +79,7 @@ struct QueuePath: Sendable {
         lines.append(.row(String(repeating: "  ", count: depth) + text, state.isEmpty ? .text : .warning, link))
     }
 
-    private func delay(in queue: String) -> String {
+    private func delayText(in queue: String) -> String {
         topology.rules(of: queue)?.messageTTL.map { ", after \(Figures.wholeAge(.milliseconds($0)))" } ?? ""
     }
 
@@ -92,12 +96,7 @@ struct QueuePath: Sendable {
     }
 
     private mutating func addSources(of name: String, isQueue: Bool, depth: Int, ancestors: [String]) {
-        let publishingForwarders = forwarders.all.filter {
-            $0.publishes(to: ObjectID(vhost: topology.vhost, name: name), isQueue: isQueue)
-        }
-        for forwarder in publishingForwarders.prefix(Self.maxBranches) {
-            add("←", forwarder, "from", forwarder.source, depth: depth)
-        }
+        addForwarders(publishingTo: name, isQueue: isQueue, depth: depth)
         let bindings = topology.bindings(to: name, isQueue: isQueue)
         for binding in bindings.prefix(Self.branchLimit(atDepth: depth)) where !ancestors.contains(binding.source) {
             add(
@@ -119,6 +118,15 @@ struct QueuePath: Sendable {
         }
     }
 
+    private mutating func addForwarders(publishingTo name: String, isQueue: Bool, depth: Int) {
+        let publishingForwarders = forwarders.all.filter {
+            $0.publishes(to: ObjectID(vhost: topology.vhost, name: name), isQueue: isQueue)
+        }
+        for forwarder in publishingForwarders.prefix(Self.maxBranches) {
+            add("←", forwarder, "from", forwarder.source, depth: depth)
+        }
+    }
+
     private mutating func addFailures(of name: String, depth: Int, ancestors: [String]) {
         guard let (exchange, routes) = topology.deadLetterRoutes(of: name) else {
             if depth == 0 {
@@ -137,7 +145,7 @@ struct QueuePath: Sendable {
         for target in targets.prefix(Self.branchLimit(atDepth: depth)) {
             let verb = routes.contains { $0.certainQueues.contains(target.exact) } ? "go" : "may go"
             add(
-                "→ dead letters \(verb) to \(target)\(through)\(depth > 0 ? delay(in: name) : "")", depth: depth,
+                "→ dead letters \(verb) to \(target)\(through)\(depth > 0 ? delayText(in: name) : "")", depth: depth,
                 opens: target, isQueue: true)
             if depth < Self.maxDepth, !ancestors.contains(target) {
                 addFailures(of: target, depth: depth + 1, ancestors: ancestors + [target])

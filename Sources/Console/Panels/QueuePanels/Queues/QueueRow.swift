@@ -53,12 +53,12 @@ package final class QueueRow: Sendable {
     package var isProblem: Bool { severity > .info }
 
     /// Whether its consumers hold messages that they should have acknowledged.
-    package var isStalled: Bool { has(.stuckConsumer, .consumerTimeout, .hoardingConsumer, .unackedGrowth) }
-    package var lacksConsumer: Bool { has(.noConsumer) }
+    package var isStalled: Bool { hasProblem(.stuckConsumer, .consumerTimeout, .hoardingConsumer, .unackedGrowth) }
+    package var lacksConsumer: Bool { hasProblem(.noConsumer) }
     /// Whether messages that should be ready are dropped or refused.
-    package var overflows: Bool { has(.queueFull, .messagesExpire) }
+    package var overflows: Bool { hasProblem(.queueFull, .messagesExpire) }
 
-    private func has(_ kinds: Problem.Kind...) -> Bool {
+    private func hasProblem(_ kinds: Problem.Kind...) -> Bool {
         problems.contains { $0.severity > .info && kinds.contains($0.kind) }
     }
 

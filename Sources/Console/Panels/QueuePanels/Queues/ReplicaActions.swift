@@ -121,8 +121,10 @@ extension Mutation {
             logged: ["node": .string(node)],
             refusal: { state in
                 // Other members may have gone down since the form was opened.
-                state.knownQueue.map(state.removableMembers)?.contains(node) == false
-                    ? "remove member: \(node) must stay, too few other members are up" : nil
+                guard let queue = state.knownQueue, !state.removableMembers(of: queue).contains(node) else {
+                    return nil
+                }
+                return "remove member: \(node) must stay, too few other members are up"
             },
             perform: { context throws(EndpointError) in
                 try await context.endpoint(as: (any ReplicaInspecting).self)

@@ -19,7 +19,7 @@ extension RowDescription {
         let mainSentence = row.problems.first.map { $0.summary + "." } ?? Self.purpose(row)
         let extraSentences = [
             row.problems.dropFirst().first.map { $0.summary.capitalizedFirst + "." }, lagSentence,
-            row.problems.first?.cause.outlook, Self.uncounted(row),
+            row.problems.first?.cause.outlook, Self.uncountedTrafficNote(row),
             row.purpose == .work && mainSentence == nil ? Self.trend(row) : nil,
             row.queue.mirrors?.isEmpty == false ? Self.mirrorsAdvice : nil,
         ]
@@ -59,7 +59,7 @@ extension RowDescription {
         }
     }
 
-    private static func uncounted(_ row: QueueRow) -> String? {
+    private static func uncountedTrafficNote(_ row: QueueRow) -> String? {
         let rates = [(name: "in", rate: row.uncounted?.incoming), (name: "out", rate: row.uncounted?.outgoing)]
         let directions = rates.filter { $0.rate == .unknown }.map(\.name)
         let uncountedTraffic =
@@ -90,25 +90,32 @@ extension RowDescription {
         guard let ready = queue.messagesReady, let unacked = queue.messagesUnacknowledged else {
             return "no statistics from the broker yet."
         }
-        let consumers =
-            switch queue.consumers {
-            case nil: "an unknown number of consumers"
-            case 0: "no consumer"
-            case 1: "1 consumer"
-            case let count?: "\(count.grouped) consumers"
-            }
+        let consumers = consumersText(queue)
         if queue.isStream, ready > 0 { return "\(queue.streamCount(ready)) in the stream, \(consumers)." }
         if ready == 0, unacked == 0, queue.heldBack > 0 {
             return "nothing ready; \(Figures.messages(queue.heldBack)) delayed or kept as dead letters, \(consumers)."
         }
-        if ready == 0, unacked == 0 {
-            if queue.consumers == 0 { return "empty, no consumer." }
-            if queue.consumers == nil { return "empty." }
-            return queue.consumers == 1
-                ? "empty; 1 consumer waits for messages." : "empty; \(consumers) wait for messages."
-        }
+        if ready == 0, unacked == 0 { return emptyText(queue) }
         if unacked == 0 { return "\(ready.grouped) ready, nothing unacknowledged, \(consumers)." }
         return
             "\(ready.grouped) ready, \(unacked.grouped) delivered and not yet acknowledged, \(consumers)."
+    }
+
+    private static func consumersText(_ queue: QueueInfo) -> String {
+        switch queue.consumers {
+        case nil: "an unknown number of consumers"
+        case 0: "no consumer"
+        case 1: "1 consumer"
+        case let count?: "\(count.grouped) consumers"
+        }
+    }
+
+    private static func emptyText(_ queue: QueueInfo) -> String {
+        switch queue.consumers {
+        case nil: "empty."
+        case 0: "empty, no consumer."
+        case 1: "empty; 1 consumer waits for messages."
+        default: "empty; \(consumersText(queue)) wait for messages."
+        }
     }
 }

@@ -21,6 +21,15 @@ struct SettingsInForce {
     /// The settings of a queue, with the policies of its vhost as far as they are known.
     init(_ queue: QueueInfo, _ policies: [PolicyInfo]) {
         let entries = Self.arguments(of: queue) + Self.policySettings(of: queue, policies)
+        addTable(of: entries)
+        if queue.effectivePolicyDefinition == nil, !Self.policies(of: queue).isEmpty {
+            lines.append(
+                .row("\(Self.policies(of: queue)): the broker does not report the resulting settings", .dim, nil))
+        }
+        addUnappliedPolicies(policies, matching: queue)
+    }
+
+    private mutating func addTable(of entries: [Entry]) {
         func widest(_ texts: [String]) -> Int { texts.reduce(0) { max($0, TextWidth.of($1)) } }
         let nameWidth = widest(entries.map(\.name))
         let valueWidth = min(24, widest(entries.map { "\($0.value)" }))
@@ -35,10 +44,10 @@ struct SettingsInForce {
                     entry.ref.map { ObjectDetail.Link(opens: $0) }))
             if let flaw = entry.flaw { lines.append(.row("  ! no effect: \(flaw)", .warning, nil)) }
         }
-        if queue.effectivePolicyDefinition == nil, !Self.policies(of: queue).isEmpty {
-            lines.append(
-                .row("\(Self.policies(of: queue)): the broker does not report the resulting settings", .dim, nil))
-        }
+    }
+
+    /// Explains why each policy whose pattern matches the queue does not apply to it.
+    private mutating func addUnappliedPolicies(_ policies: [PolicyInfo], matching queue: QueueInfo) {
         var budget = Pattern.Budget()
         for policy in policies {
             let link = ObjectDetail.Link(opens: policy.ref)

@@ -34,17 +34,7 @@ struct ClientsBox: BoxView {
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
         let visibleChannels = slots.compactMap { slot in channels.first { $0.name == slot.ref.id.name } }
         let columns: [BoxColumn<ChannelInfo>] = [
-            .text("CONFIRMS", need: 3) { channel in
-                let mode =
-                    if channel.confirm == true {
-                        "yes"
-                    } else if channel.transactional == true {
-                        "tx"
-                    } else {
-                        "no"
-                    }
-                return (channel.publishRate > 0 ? mode : "", .dim)
-            },
+            .text("CONFIRMS", need: 3) { ($0.publishRate > 0 ? Self.confirmMode(of: $0) : "", .dim) },
             .number("UNACKED", need: 2) { (Figures.count($0.messagesUnacknowledged), .text) },
             .number("IN/s", need: 0) { (Figures.rate($0.messageStats?.publish?.rate), .text) },
             .number("OUT/s", need: 1) { (Figures.rate($0.messageStats?.deliverGet?.rate), .text) },
@@ -52,5 +42,10 @@ struct ClientsBox: BoxView {
         BoxColumn.drawTable(visibleChannels, columns, keepsNames: false, &canvas) {
             ($0.title, state.problems.of($0).first?.severity.role ?? .text)
         }
+    }
+
+    private static func confirmMode(of channel: ChannelInfo) -> String {
+        if channel.confirm == true { return "yes" }
+        return channel.transactional == true ? "tx" : "no"
     }
 }

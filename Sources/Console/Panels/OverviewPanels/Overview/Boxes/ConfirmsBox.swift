@@ -37,15 +37,16 @@ struct ConfirmsBox: BoxView {
         if let gap = monitor.ratesGap { return canvas.putEmpty("Unknown: \(gap)") }
 
         var lines = [counts(width: size.columns)]
-        if size.rows >= 3, summary != nil {
-            lines.append([(unsafe(width: size.columns) ?? "all publishers use confirms", .dim)])
-            if summary?.unsafe.isEmpty == true, summary?.confirming == 0 {
-                lines[1] = [("no channel uses confirms", .dim)]
-            }
-        }
+        if size.rows >= 3, let summary { lines.append([(usageText(summary, width: size.columns), .dim)]) }
         let chartRows = max(1, size.rows - lines.count)
         drawCharts(rows: 0..<chartRows, &canvas)
         for (line, phrases) in lines.enumerated() { canvas.put(phrases, row: chartRows + line) }
+    }
+
+    /// Says whether the publishers use confirms.
+    private func usageText(_ summary: ConfirmSummary, width: Int) -> String {
+        if summary.unsafe.isEmpty, summary.confirming == 0 { return "no channel uses confirms" }
+        return unsafe(width: width) ?? "all publishers use confirms"
     }
 
     private func drawCharts(rows: Range<Int>, _ canvas: inout Canvas) {

@@ -105,12 +105,7 @@ struct ExchangesBox: BoxView {
         let lineCount = area.rows - 1
         guard lineCount > 0 else { return }
         guard let branches = route.branches, !branches.isEmpty, problem == nil else {
-            let isDefault = route.exchange.name.isEmpty
-            let unknownText = isDefault ? "└─▶ queues by name" : "└── bindings not read"
-            let unroutableText = route.branches?.isEmpty == false ? "└─✖ no binding matches" : "└─✖ no queue"
-            let text = problem == nil && route.branches == nil ? unknownText : unroutableText
-            canvas.put([(text, problem ?? .dim)], row: area.row + 1)
-            return
+            return drawDeadEnd(of: route, problem: problem, row: area.row + 1, &canvas)
         }
         // If the branches do not all fit, the last line counts the remaining ones.
         let visibleBranches = branches.prefix(branches.count > lineCount ? lineCount - 1 : lineCount)
@@ -140,5 +135,14 @@ struct ExchangesBox: BoxView {
         guard visibleBranches.count < branches.count else { return }
         let rest = (branches.count - visibleBranches.count).grouped + (visibleBranches.isEmpty ? " queues" : " more")
         canvas.put("└─▶ " + rest, .dim, column: 0, row: area.endRow - 1)
+    }
+
+    /// Draws the line that replaces the branches if they are unknown or the messages reach no queue.
+    private func drawDeadEnd(of route: Dashboard.Route, problem: ThemeRole?, row: Int, _ canvas: inout Canvas) {
+        let isDefault = route.exchange.name.isEmpty
+        let unknownText = isDefault ? "└─▶ queues by name" : "└── bindings not read"
+        let unroutableText = route.branches?.isEmpty == false ? "└─✖ no binding matches" : "└─✖ no queue"
+        let text = problem == nil && route.branches == nil ? unknownText : unroutableText
+        canvas.put([(text, problem ?? .dim)], row: row)
     }
 }

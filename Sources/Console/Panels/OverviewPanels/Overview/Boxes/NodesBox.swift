@@ -75,16 +75,9 @@ struct NodesBox: BoxView {
             let area = slots[index].area
             let nodeState = context.state(of: node)
             let role = NodeRows.alarms(node).isEmpty ? nodeState?.role ?? .dim : .critical
-            let sign =
-                switch role {
-                case .critical: "✖"
-                case .warning: "▲"
-                case .dim: "○"
-                default: "●"
-                }
-            canvas.put(sign, role == .text ? .good : role, column: area.column, row: area.row)
+            canvas.put(Self.sign(for: role), role == .text ? .good : role, column: area.column, row: area.row)
             canvas.put(names[index], role, column: area.column + 2, row: area.row, cell: nameWidth, alignsRight: false)
-            var pen = area.column + nameWidth + (width < Self.wideWidth ? 3 : 4)
+            let pen = area.column + nameWidth + (width < Self.wideWidth ? 3 : 4)
             guard role == .text, node.hasFigures else {
                 let alarm = NodeRows.Alarm.all(of: node).first?.title
                 let word = role == .text ? "no statistics" : alarm ?? nodeState?.rawValue ?? "unknown"
@@ -92,30 +85,49 @@ struct NodesBox: BoxView {
                 canvas.put([(words, role == .text ? .dim : role)], column: pen, row: area.row, end: area.endColumn)
                 continue
             }
-            // Show as many facts as fit. All but the first must leave a fifth of the width for the memory meter.
-            var meterWidth = area.endColumn - pen - (width < Self.wideWidth ? 0 : 7)
-            var factCount = 0
-            while factCount < factWidths.count,
-                meterWidth - factWidths[factCount] - 2 >= (factCount == 0 ? 0 : width / 5)
-            {
-                meterWidth -= factWidths[factCount] + (factCount == 0 ? 1 : 3)
-                factCount += 1
-            }
-            meterWidth = min(meterWidth, Self.maxMeterWidth)
-            if width >= Self.wideWidth { pen += canvas.put("memory ", .dim, column: pen, row: area.row) }
-            if let share = NodeRows.share(node), meterWidth > 0 {
-                canvas.putMeter(
-                    share, share > NodeRows.highMemoryShare ? .warning : .meter, column: pen, row: area.row,
-                    width: meterWidth)
-            }
-            pen += max(0, meterWidth) + 1
-            for column in 0..<factCount {
-                let fact = facts[index][column]
-                canvas.put(
-                    fact, column == 0 ? .text : .dim, column: pen, row: area.row, cell: factWidths[column],
-                    alignsRight: column == 0)
-                pen += factWidths[column] + 3
-            }
+            drawFigures(of: node, facts: facts[index], widths: factWidths, in: area, from: pen, &canvas)
+        }
+    }
+
+    private static func sign(for role: ThemeRole) -> String {
+        switch role {
+        case .critical: "✖"
+        case .warning: "▲"
+        case .dim: "○"
+        default: "●"
+        }
+    }
+
+    /// Draws a node's memory meter, followed by its facts.
+    private func drawFigures(
+        of node: NodeInfo, facts: [String], widths factWidths: [Int], in area: Rect, from start: Int,
+        _ canvas: inout Canvas
+    ) {
+        let width = area.columns
+        var pen = start
+        // Show as many facts as fit. All but the first must leave a fifth of the width for the memory meter.
+        var meterWidth = area.endColumn - pen - (width < Self.wideWidth ? 0 : 7)
+        var factCount = 0
+        while factCount < factWidths.count,
+            meterWidth - factWidths[factCount] - 2 >= (factCount == 0 ? 0 : width / 5)
+        {
+            meterWidth -= factWidths[factCount] + (factCount == 0 ? 1 : 3)
+            factCount += 1
+        }
+        meterWidth = min(meterWidth, Self.maxMeterWidth)
+        if width >= Self.wideWidth { pen += canvas.put("memory ", .dim, column: pen, row: area.row) }
+        if let share = NodeRows.share(node), meterWidth > 0 {
+            canvas.putMeter(
+                share, share > NodeRows.highMemoryShare ? .warning : .meter, column: pen, row: area.row,
+                width: meterWidth)
+        }
+        pen += max(0, meterWidth) + 1
+        for column in 0..<factCount {
+            let fact = facts[column]
+            canvas.put(
+                fact, column == 0 ? .text : .dim, column: pen, row: area.row, cell: factWidths[column],
+                alignsRight: column == 0)
+            pen += factWidths[column] + 3
         }
     }
 

@@ -50,6 +50,18 @@ struct QueuesBox: BoxView {
             return canvas.putEmpty(state.monitor.queues.absence ?? state.monitor.emptyText(.queues) + hint)
         }
         let visibleQueues = slots.compactMap { slot in queues.first { $0.id == slot.ref.id } }
+        let columns = columns(for: visibleQueues)
+        let vhosts = state.monitor.showsVhost ? visibleQueues.map(\.id.vhost) : []
+        BoxColumn.drawTable(
+            visibleQueues, columns, vhosts: vhosts, among: state[OverviewPanel.self].dashboard.queueNames, &canvas
+        ) { row in
+            if row.isProblem { return (row.id.name, row.severity.role) }
+            let isIdle = (row.queue.messages ?? 0) == 0 && (row.inRate ?? 0) == 0
+            return (row.id.name, isIdle ? .dim : .text)
+        }
+    }
+
+    private func columns(for visibleQueues: [QueueRow]) -> [BoxColumn<QueueRow>] {
         var columns: [BoxColumn<QueueRow>] = [
             .number("READY", need: 0) { ($0.readyText, $0.isPurgePending ? .stale : $0.severity.role) },
             BoxColumn("TREND", width: 8, need: 4) { row, area, canvas in
@@ -72,13 +84,6 @@ struct QueuesBox: BoxView {
             ChartUnit.count.isWorthTrend($0.trend(endingAt: state.viewedAt)(Self.trendPoints))
         }
         if !hasTrend { columns.remove(at: trendIndex) }
-        let vhosts = state.monitor.showsVhost ? visibleQueues.map(\.id.vhost) : []
-        BoxColumn.drawTable(
-            visibleQueues, columns, vhosts: vhosts, among: state[OverviewPanel.self].dashboard.queueNames, &canvas
-        ) { row in
-            if row.isProblem { return (row.id.name, row.severity.role) }
-            let isIdle = (row.queue.messages ?? 0) == 0 && (row.inRate ?? 0) == 0
-            return (row.id.name, isIdle ? .dim : .text)
-        }
+        return columns
     }
 }

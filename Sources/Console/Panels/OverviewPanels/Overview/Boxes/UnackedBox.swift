@@ -59,7 +59,8 @@ struct UnackedBox: BoxView {
             return canvas.putEmpty(state.monitor.queues.absence ?? "No unacked messages.", from: top)
         }
         let visibleQueues = slots.compactMap { slot in queues.first { $0.id == slot.ref.id } }
-        let waits = visibleQueues.map { silence($0, isWide: width >= 48) }
+        let wideWidth = 48
+        let waits = visibleQueues.map { silence($0, isWide: width >= wideWidth) }
         let countWidth = visibleQueues.widest(\.unackedText)
         let waitWidth = waits.widest { $0 }
         let nameAndMeterWidth = width - countWidth - 2 - (waitWidth > 0 ? waitWidth + 1 : 0)
@@ -76,7 +77,7 @@ struct UnackedBox: BoxView {
                 canvas.putMeter(
                     share, row.isStalled ? .warning : .meter, column: nameWidth + 1, row: line,
                     width: nameAndMeterWidth - nameWidth)
-            } else if nameAndMeterWidth - nameWidth >= 11 {
+            } else if nameAndMeterWidth - nameWidth >= "no prefetch".count {
                 canvas.put(row.unackedLimit == .unlimited ? "no prefetch" : "", .dim, column: nameWidth + 1, row: line)
             }
             canvas.put(row.unackedText, role, endingAt: nameAndMeterWidth + 2 + countWidth, row: line)
