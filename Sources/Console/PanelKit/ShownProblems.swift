@@ -22,18 +22,20 @@ package struct ShownProblems: Sendable {
             for effect in line.effects { lines[effect.ref] = Verdict.Line(problem: effect) }
         }
         for problem in (verdict.alarms + verdict.notes).flatMap(\.problems) {
-            // Find every row that the problem applies to. A queue leak applies to each of its queues, and a stream has
-            // a row in both the Queues and the Streams panel.
-            let subjects = problem.kind == .queueLeak ? problem.objects.filter { $0.type == .queue } : [problem.subject]
-            let streams =
-                [.streamLag, .streamDuplicates].contains(problem.kind) ? [ObjectRef.stream(problem.subject.id)] : []
-            let clients = problem.cause.clients.flatMap {
-                [ObjectRef.connection($0.connection), $0.channel.map(ObjectRef.channel)]
-            }
-            for ref in subjects.compactMap(\.ref) + streams + Set(clients.compactMap { $0 }) {
-                byRow[ref, default: []].append(problem)
-            }
+            for ref in Self.rows(affectedBy: problem) { byRow[ref, default: []].append(problem) }
         }
+    }
+
+    /// Every row that a problem applies to. A queue leak applies to each of its queues, and a stream has a row in both
+    /// the Queues and the Streams panel.
+    private static func rows(affectedBy problem: Problem) -> [ObjectRef] {
+        let subjects = problem.kind == .queueLeak ? problem.objects.filter { $0.type == .queue } : [problem.subject]
+        let streams =
+            [.streamLag, .streamDuplicates].contains(problem.kind) ? [ObjectRef.stream(problem.subject.id)] : []
+        let clients = problem.cause.clients.flatMap {
+            [ObjectRef.connection($0.connection), $0.channel.map(ObjectRef.channel)]
+        }
+        return subjects.compactMap(\.ref) + streams + Set(clients.compactMap { $0 })
     }
 
     /// The problems of an object that are not muted, with causes before their effects.

@@ -52,25 +52,23 @@ package struct Check {
         for await newState in states {
             if let newState { monitor = newState } else { isObservationOver = true }
             if let error = monitor.status.error, monitor.capabilities == nil { throw error }
-            if let vhost, monitor.vhosts.value?.contains(where: { $0.name.exact == vhost.exact }) == false {
+            if let vhost, let vhosts = monitor.vhosts.value, !vhosts.contains(where: { $0.name.exact == vhost.exact }) {
                 throw EndpointError.notFound("vhost '\(vhost)'")
             }
             let unread = unread(in: Verdict(monitor.problems, vhost: vhost), monitor)
             progress(progressLine(unread: unread, elapsed: client.now, of: time))
-            guard isObservationOver, monitor.capabilities != nil else { continue }
-            // While the broker waits for a node, or is gone, nothing more will arrive.
-            let cluster = monitor.cluster
-            let isFinal =
-                if cluster.hasHangingLists {
-                    !cluster.isWaitingForUnknownNode
-                } else {
-                    unread.isEmpty || cluster.isDivided || monitor.status.error != nil
-                }
-            if isFinal { break }
+            if isObservationOver, monitor.capabilities != nil, expectsNoMoreData(monitor, unread: unread) { break }
         }
         guard monitor.capabilities != nil else { throw EndpointError.timedOut(monitor.endpoint, after: client.now) }
         monitor.time = client.now
         return Check(monitor, muting: muting(monitor), vhost: vhost)
+    }
+
+    /// Whether waiting is useless: everything was read, or the broker is stuck on a known node, divided or gone.
+    private static func expectsNoMoreData(_ monitor: MonitorState, unread: [Gap]) -> Bool {
+        let cluster = monitor.cluster
+        if cluster.hasHangingLists { return !cluster.isWaitingForUnknownNode }
+        return unread.isEmpty || cluster.isDivided || monitor.status.error != nil
     }
 
     /// The data that the broker still has to send. If the broker has only just stopped answering, no list is overdue
@@ -125,23 +123,28 @@ package struct Check {
 
     /// One line for each problem and each part that was not checked, and then the counts. Names may contain control characters.
     package var lines: [String] {
-        func lines(_ line: Verdict.Line, _ label: String) -> [String] {
-            let age = line.problem.age(at: monitor.time).map { " (\($0))" } ?? ""
-            return ["\(label.padding(toLength: 8, withPad: " ", startingAt: 0))  \(sentence(line.problem))\(age)"]
-                + line.effects.map { "            \(sentence($0))" }
-        }
         let problems =
-            (verdict.alarms + verdict.notes).flatMap { lines($0, $0.severity.word) }
-            + verdict.muted.flatMap { lines($0, "muted") }
+            (verdict.alarms + verdict.notes).flatMap { lines(of: $0, label: $0.severity.word) }
+            + verdict.muted.flatMap { lines(of: $0, label: "muted") }
         let gaps = verdict.notChecked.map { "not checked: \($0.subject) (\($0.reason))" }
-        let isComplete = gaps.isEmpty && delay == nil
+        return problems + gaps + [summaryLine]
+    }
+
+    /// The line of a problem, followed by an indented line for each of its effects.
+    private func lines(of line: Verdict.Line, label: String) -> [String] {
+        let age = line.problem.age(at: monitor.time).map { " (\($0))" } ?? ""
+        return ["\(label.padding(toLength: 8, withPad: " ", startingAt: 0))  \(sentence(line.problem))\(age)"]
+            + line.effects.map { "            \(sentence($0))" }
+    }
+
+    private var summaryLine: String {
+        let isComplete = verdict.notChecked.isEmpty && delay == nil
         let result =
             (delay == nil ? [] : ["incomplete"]) + verdict.counts().map(\.text)
             + (verdict.alarms.isEmpty ? [isComplete ? "no problems" : "no problem seen"] : [])
         let mutedCount = verdict.muted.isEmpty ? [] : ["\(verdict.muted.count.grouped) muted"]
-        let summaryLine =
+        return
             "\(monitor.endpoint): \((result + mutedCount).joined(separator: ", ")); observed for \(Figures.wholeAge(monitor.time))"
-        return problems + gaps + [summaryLine]
     }
 
     func sentence(_ problem: Problem) -> String {

@@ -34,8 +34,9 @@ extension DrillReport {
             if check.verdict != nil { lines += labelled("  did  ", check.did, .dim) }
             lines += labelled(
                 stepVerdict == .skipped ? "  why  " : "  saw  ", check.saw, stepVerdict == .skipped ? .dim : .plain)
-            for (place, line) in (check.table?.lines(width: width - 7) ?? []).enumerated() {
-                lines.append(("       " + line, place == 0 ? .dim : .plain))
+            let tableIndent = "       "
+            for (place, line) in (check.table?.lines(width: width - tableIndent.count) ?? []).enumerated() {
+                lines.append((tableIndent + line, place == 0 ? .dim : .plain))
             }
         }
         for problem in problems { lines += [("", .plain)] + labelled("", problem, .verdict(.fails)) }
@@ -50,28 +51,33 @@ extension DrillReport.Table {
 
     /// The headings and the rows, with bars if there is room. Columns of numbers are right-aligned.
     fileprivate func lines(width: Int) -> [String] {
-        let allRows = [heads] + rows
-        let columns = heads.indices.map { place -> [String] in
-            let cells = allRows.map { $0.dropFirst(place).first ?? "" }
-            let widest = cells.map(\.count).max() ?? 0
-            let isNumber = cells.dropFirst().allSatisfy { $0.allSatisfy { $0.isNumber || ",.× %".contains($0) } }
-            return cells.map { cell in
-                let gap = String(repeating: " ", count: widest - cell.count)
-                return isNumber ? gap + cell : cell + gap
-            }
-        }
-        let maxValue = bars.max() ?? 0
-        return allRows.indices.map { row in
+        let columns = heads.indices.map(paddedCells)
+        return (0...rows.count).map { row in
             var line = columns.map { $0[row] }.joined(separator: "  ")
-            let barWidth = min(Self.maxBar, width - line.count - 2)
             // The first row holds the headings and has no bar.
-            let barIndex = row - 1
-            if barWidth >= Self.minBar, maxValue > 0, bars.indices.contains(barIndex), bars[barIndex] > 0 {
-                let length = max(1, Int((bars[barIndex] / maxValue * Double(barWidth)).rounded()))
-                line += "  " + String(repeating: "▇", count: length)
-            }
+            if let bar = bar(at: row - 1, maxWidth: width - line.count - 2) { line += "  " + bar }
             while line.last == " " { line.removeLast() }
             return line
         }
+    }
+
+    /// The heading and the cells of a column, padded to the same width.
+    private func paddedCells(ofColumn place: Int) -> [String] {
+        let cells = ([heads] + rows).map { $0.dropFirst(place).first ?? "" }
+        let widest = cells.map(\.count).max() ?? 0
+        let isNumber = cells.dropFirst().allSatisfy { $0.allSatisfy { $0.isNumber || ",.× %".contains($0) } }
+        return cells.map { cell in
+            let gap = String(repeating: " ", count: widest - cell.count)
+            return isNumber ? gap + cell : cell + gap
+        }
+    }
+
+    /// The bar of a row; nil if the row has no value or there is too little room.
+    private func bar(at index: Int, maxWidth: Int) -> String? {
+        let maxValue = bars.max() ?? 0
+        let barWidth = min(Self.maxBar, maxWidth)
+        guard barWidth >= Self.minBar, maxValue > 0, bars.indices.contains(index), bars[index] > 0 else { return nil }
+        let length = max(1, Int((bars[index] / maxValue * Double(barWidth)).rounded()))
+        return String(repeating: "▇", count: length)
     }
 }

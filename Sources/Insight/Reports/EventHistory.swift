@@ -19,7 +19,7 @@ package struct EventHistory: Sendable {
     /// The time of the last monitor state that was observed.
     private var seenAt: Duration?
     /// The timeline events that have already been added, with their texts removed for comparison.
-    private var told: Set<ClusterTimeline.Event> = []
+    private var addedTimelineEvents: Set<ClusterTimeline.Event> = []
     /// The revision of the problem log that was last observed.
     private var revision = 0
     /// The highest severity that each open problem has reached.
@@ -54,6 +54,7 @@ package struct EventHistory: Sendable {
         }
         seenAt = monitor.time
         observeCluster(monitor.clusterLog)
+        observePartition(monitor.cluster.partition, at: now)
         observeProblems(monitor, at: now)
     }
 
@@ -63,27 +64,29 @@ package struct EventHistory: Sendable {
             ClusterTimeline.Event(
                 at: $0.at, kind: $0.kind, node: $0.node, queue: $0.queue, state: $0.state, fault: $0.fault)
         }
-        let newEvents = zip(keys, log.events).filter { key, _ in !told.contains(key) }.map { _, event in
+        let newEvents = zip(keys, log.events).filter { key, _ in !addedTimelineEvents.contains(key) }.map { _, event in
             LoggedEvent(
                 time: log.wallClock(at: event.at), kind: event.loggedKind, level: event.level, subject: event.subject,
                 text: event.words)
         }
         add(newEvents)
-        if !keys.isEmpty { told = Set(keys) }
+        if !keys.isEmpty { addedTimelineEvents = Set(keys) }
+    }
+
+    private mutating func observePartition(_ newPartition: String?, at now: Double) {
+        guard partition != newPartition else { return }
+        let endEvent = partition.map {
+            LoggedEvent(time: now, kind: .node, level: .good, subject: "cluster", text: "ended: partition: " + $0)
+        }
+        partition = newPartition
+        let startEvent = partition.map {
+            LoggedEvent(time: now, kind: .node, level: .critical, subject: "cluster", text: "partition: " + $0)
+        }
+        add([endEvent, startEvent].compactMap { $0 })
     }
 
     private mutating func observeProblems(_ monitor: MonitorState, at now: Double) {
         let log = monitor.problems
-        if partition != monitor.cluster.partition {
-            let endEvent = partition.map {
-                LoggedEvent(time: now, kind: .node, level: .good, subject: "cluster", text: "ended: partition: " + $0)
-            }
-            partition = monitor.cluster.partition
-            let startEvent = partition.map {
-                LoggedEvent(time: now, kind: .node, level: .critical, subject: "cluster", text: "partition: " + $0)
-            }
-            add([endEvent, startEvent].compactMap { $0 })
-        }
         guard log.revision != revision else { return }
         // The cluster's log already reports nodes and links, and more precisely.
         let openProblems = log.open.filter { $0.severity > .info && ![.nodeDown, .partition].contains($0.kind) }
@@ -93,22 +96,31 @@ package struct EventHistory: Sendable {
             $1
         }
         let newOrWorseProblems = openProblems.filter { $0.severity > (previousSeverities[$0.key] ?? .info) }
-        var newEvents = newOrWorseProblems.map { LoggedEvent($0, at: now) }
-        for key in previousSeverities.keys where problems[key] == nil {
-            // A problem that was replaced by another one of the same object has not been resolved.
-            guard let problem = (log.ended + log.open).last(where: { $0.key == key }), !problem.isSuperseded else {
-                continue
-            }
-            var end = LoggedEvent(problem, at: problem.end.map { monitor.wallClock + $0 } ?? now)
-            if problem.hasLostQueue {
-                end.level = .warning
-                end.text = "was down, and is no longer listed"
-            } else {
-                end.level = .good
-                end.text = "ended: " + end.text
-            }
-            newEvents.append(end)
+        let endedKeys = previousSeverities.keys.filter { problems[$0] == nil }
+        let startEvents = newOrWorseProblems.map { LoggedEvent($0, at: now) }
+        let endEvents = endedKeys.compactMap { Self.endEvent(ofProblem: $0, monitor, at: now) }
+        addProblemEvents(startEvents + endEvents, at: now)
+    }
+
+    /// The event for a problem that is no longer open; nil if another problem of the same object has replaced it.
+    private static func endEvent(ofProblem key: Problem.Key, _ monitor: MonitorState, at now: Double) -> LoggedEvent? {
+        let log = monitor.problems
+        guard let problem = (log.ended + log.open).last(where: { $0.key == key }), !problem.isSuperseded else {
+            return nil
         }
+        var end = LoggedEvent(problem, at: problem.end.map { monitor.wallClock + $0 } ?? now)
+        if problem.hasLostQueue {
+            end.level = .warning
+            end.text = "was down, and is no longer listed"
+        } else {
+            end.level = .good
+            end.text = "ended: " + end.text
+        }
+        return end
+    }
+
+    /// Adds the first ``maxAtOnce`` events, and one that counts the rest.
+    private mutating func addProblemEvents(_ newEvents: [LoggedEvent], at now: Double) {
         add(Array(newEvents.prefix(Self.maxAtOnce)))
         guard newEvents.count > Self.maxAtOnce else { return }
         let more = "\((newEvents.count - Self.maxAtOnce).grouped) more problems began or ended"

@@ -26,24 +26,28 @@ package struct NagiosReport {
     package init(_ check: Check, failingFrom least: Problem.Severity?) {
         let failingProblems = check.problems(from: least)
         let obstacle = check.failure?.message ?? check.delay
-        let isBrokerDown = check.monitor.status.error?.isRefusal == false
-        if isBrokerDown || failingProblems.contains(where: { $0.severity == .critical }) {
-            state = .critical
-        } else if !failingProblems.isEmpty {
-            state = .warning
-        } else {
-            state = obstacle == nil ? .ok : .unknown
-        }
-        let allProblems = check.problems(from: .info)
+        state = Self.state(of: check, failingProblems: failingProblems, isComplete: obstacle == nil)
         let worstSentence = failingProblems.max { $0.severity < $1.severity }.map { check.sentence($0.problem) }
         let parts = check.verdict.counts().map(\.text) + [worstSentence, obstacle].compactMap { $0 }
         let allClearText = check.verdict.notChecked.isEmpty ? "no problems" : "no problem seen"
         summary = parts.isEmpty ? allClearText : parts.joined(separator: "; ")
         details = check.lines
-        // Report "U" (unknown) after an incomplete check, because a partial count would be graphed as if it were
-        // correct.
-        performanceData = Problem.Severity.allCases.reversed().map { severity in
-            let count = obstacle == nil ? String(allProblems.count { $0.severity == severity }) : "U"
+        performanceData = Self.performanceData(of: check, isComplete: obstacle == nil)
+    }
+
+    private static func state(of check: Check, failingProblems: [Verdict.Line], isComplete: Bool) -> State {
+        if let error = check.monitor.status.error, !error.isRefusal { return .critical }
+        if failingProblems.contains(where: { $0.severity == .critical }) { return .critical }
+        if !failingProblems.isEmpty { return .warning }
+        return isComplete ? .ok : .unknown
+    }
+
+    /// The number of problems of each severity. After an incomplete check it is "U" (unknown), because a partial count
+    /// would be graphed as if it were correct.
+    private static func performanceData(of check: Check, isComplete: Bool) -> String {
+        let allProblems = check.problems(from: .info)
+        return Problem.Severity.allCases.reversed().map { severity in
+            let count = isComplete ? String(allProblems.count { $0.severity == severity }) : "U"
             return "\(severity.word)=\(count);;;0"
         }.joined(separator: " ")
     }

@@ -49,8 +49,12 @@ package struct NodeGate {
         let allObjections =
             question == .safeToStop
             ? StopCheck(of: node, state, census: census).objections : StopCheck.lag(of: node, state, census: census)
-        accepted = allObjections.filter { $0.risk.map(risks.contains) == true }
-        objections = allObjections.filter { $0.risk.map(risks.contains) != true }
+        func isAccepted(_ objection: StopCheck.Objection) -> Bool {
+            guard let risk = objection.risk else { return false }
+            return risks.contains(risk)
+        }
+        accepted = allObjections.filter(isAccepted)
+        objections = allObjections.filter { !isAccepted($0) }
     }
 
     /// Observes a broker until the answer is yes or the time is up.
@@ -87,12 +91,10 @@ package struct NodeGate {
             // Nil is a tick of the timer. The question is only evaluated on ticks.
             guard newState == nil else { continue }
             state.time = client.now
-            let overtime = state.time - times.observation - times.wait
             try state.requireNode(node, isWaiting: state.time < times.wait)
             let gate = NodeGate(question, node: node, accepting: risks, state, census: state[census])
             if gate.isYes, state.time >= times.observation { return gate }
-            let mayTurnToYes = gate.objections.contains(where: \.awaitsData) && state.status.error == nil
-            if overtime >= (mayTurnToYes ? times.timeout : .zero) {
+            if gate.isOutOfTime(state, times: times) {
                 guard state.capabilities != nil else {
                     throw state.status.error ?? .timedOut(state.endpoint, after: state.time)
                 }
@@ -102,6 +104,13 @@ package struct NodeGate {
                 "Observing (\(Figures.wholeAge(state.time)))" + (gate.objections.first.map { ": " + $0.reason } ?? ""))
         }
         throw CancellationError()
+    }
+
+    /// Whether to stop waiting for a yes. The timeout is added only while missing data may still change the answer.
+    private func isOutOfTime(_ state: MonitorState, times: Times) -> Bool {
+        let overtime = state.time - times.observation - times.wait
+        let mayTurnToYes = objections.contains(where: \.awaitsData) && state.status.error == nil
+        return overtime >= (mayTurnToYes ? times.timeout : .zero)
     }
 
     /// The answer, and then one line for each reason. Names may contain control characters.

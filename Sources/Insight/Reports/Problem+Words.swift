@@ -37,8 +37,9 @@ extension Verdict {
         let severities = alarms.filter(isCounted).map(\.severity)
         let critical = severities.count { $0 == .critical }
         let warnings = severities.count { $0 == .warning }
-        return [
+        let counts: [(count: Int, text: String, severity: Problem.Severity)] = [
             (critical, "\(critical.grouped) critical", .critical), (warnings, warnings.counting("warning"), .warning),
-        ].filter { $0.0 > 0 }
+        ]
+        return counts.filter { $0.count > 0 }
     }
 }

@@ -55,7 +55,7 @@ package struct PrometheusReport {
     private mutating func add(_ name: String, _ help: String, _ series: [Series]) {
         guard !series.isEmpty else { return }
         let samples = series.map { labels, value in
-            let pairs = ([("broker", broker)] + labels).map { "\($0.0)=\"\(Self.escaped($0.1))\"" }
+            let pairs = ([("broker", broker)] + labels).map { label, text in "\(label)=\"\(Self.escaped(text))\"" }
             return "\(name){\(pairs.joined(separator: ","))} \(value)"
         }
         // Remove duplicates, because the collector rejects the whole file if a series appears twice.

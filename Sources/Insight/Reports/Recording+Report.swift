@@ -83,27 +83,13 @@ private struct Report {
     private func isInTime(until end: Double) -> Bool { log.wallClock(at: end) >= times.lowerBound }
 
     var text: String {
-        // The first event may precede the first moment, because the broker's first answers may have been slow.
-        let firstEvent = log.isPolled ? log.events.first.map { log.wallClock(at: $0.at) } : nil
-        let start = max(times.lowerBound, min(moments[0].wallClock, firstEvent ?? .infinity))
-        let end = last.wallClock + last.time / .seconds(1)
-        let day = Date(timeIntervalSince1970: start + offset / .seconds(1)).formatted(.iso8601.year().month().day())
-        let zone = offset == .zero ? "UTC" : "UTC\(offset < .zero ? "" : "+")\((offset / .seconds(3_600)).formatted())"
-        let eventsWithoutProbe = events.filter { !$0.subject.hasPrefix(ProbeReading.prefix) }
-        let timeline = eventsWithoutProbe.sorted { $0.time < $1.time }.map { [clock($0.time), $0.subject, $0.text] }
         let nodes = nodes
         let queues = queues
-        let scope =
-            "\(last.capabilities?.productTitle ?? "The broker") was watched on \(day) from \(clock(start)) to \(clock(end)) \(zone)."
-        let exampleNode = shortNames.isPreferred ? log.nodes.first : nil
-        let legend = exampleNode.map {
-            "Nodes have short names here: \(escaped($0.name)) is \(escaped($0.name, isWhole: true))."
-        }
         let lead = longestOutage(nodes, queues).map { [$0] } ?? []
         return [
             "# Incident on \(escaped(recording.broker))",
-            (lead + summary(nodes, queues) + [scope]).map { "- " + escaped($0) }.joined(separator: "\n"),
-            "## Nodes", legend,
+            (lead + summary(nodes, queues) + [scopeSentence]).map { "- " + escaped($0) }.joined(separator: "\n"),
+            "## Nodes", shortNamesLegend,
             table(
                 ["Node", "State", "From", "For", "Evidence"],
                 nodes.map { [$0.node, $0.state, $0.from, $0.length, $0.evidence] }),
@@ -113,10 +99,33 @@ private struct Report {
                 otherwise: log.queues.isEmpty
                     ? "Not known: no queue was watched." : "No watched queue was seen to fail."),
             "## Messages", messages,
-            "## Timeline", table(["Time", "Subject", "What happened"], timeline),
+            "## Timeline", table(["Time", "Subject", "What happened"], timelineRows),
             "## Peaks", table(["Metric", "Peak", "At"], peaks),
             "## Not measured", gaps.map { "- " + $0 }.joined(separator: "\n"),
         ].compactMap { $0 }.joined(separator: "\n\n")
+    }
+
+    /// Says which broker was watched, and when.
+    private var scopeSentence: String {
+        // The first event may precede the first moment, because the broker's first answers may have been slow.
+        let firstEvent = log.isPolled ? log.events.first.map { log.wallClock(at: $0.at) } : nil
+        let start = max(times.lowerBound, min(moments[0].wallClock, firstEvent ?? .infinity))
+        let end = last.wallClock + last.time / .seconds(1)
+        let day = Date(timeIntervalSince1970: start + offset / .seconds(1)).formatted(.iso8601.year().month().day())
+        let zone = offset == .zero ? "UTC" : "UTC\(offset < .zero ? "" : "+")\((offset / .seconds(3_600)).formatted())"
+        return
+            "\(last.capabilities?.productTitle ?? "The broker") was watched on \(day) from \(clock(start)) to \(clock(end)) \(zone)."
+    }
+
+    /// Explains the short names of the nodes with an example; nil if the report uses their full names.
+    private var shortNamesLegend: String? {
+        guard shortNames.isPreferred, let node = log.nodes.first else { return nil }
+        return "Nodes have short names here: \(escaped(node.name)) is \(escaped(node.name, isWhole: true))."
+    }
+
+    private var timelineRows: [[String]] {
+        let eventsWithoutProbe = events.filter { !$0.subject.hasPrefix(ProbeReading.prefix) }
+        return eventsWithoutProbe.sorted { $0.time < $1.time }.map { [clock($0.time), $0.subject, $0.text] }
     }
 
     /// A sentence about the longest outage that affected clients. Nil if there was none, or if an unobserved restart
@@ -130,49 +139,70 @@ private struct Report {
 
     /// A few lines, for a ticket.
     private func summary(_ nodes: [Absence], _ queues: [QueueOutage]) -> [String] {
-        let unobservedTime = unobserved.reduce(0) { $0 + $1.least }
-        let waitingTime = zip(moments, moments.dropFirst()).reduce(0.0) { total, pair in
+        let lines: [[String?]] = [
+            [nodesSentence(nodes), unobservedSentence],
+            [alarmSentence, affectedQueuesSentence(queues)],
+            [clients.map(lossSentence), splitBrainSentence, restartAfterPartitionSentence],
+            [last.aftermath.text],
+            [remainingProblemsSentence],
+        ]
+        return lines.map { $0.compactMap { $0 }.joined(separator: " ") }.filter { !$0.isEmpty }
+    }
+
+    /// Says which nodes failed. If none was seen to fail, adds how long the broker waited for one.
+    private func nodesSentence(_ nodes: [Absence]) -> String {
+        let absences = absences(nodes)
+        guard absences.isEmpty else { return listed(absences) + "." }
+        let noFailure = "No node was seen to fail."
+        let waitingTime = timeWaitingForUnknownNode
+        guard waitingTime >= Self.minNotableWait else { return noFailure }
+        return noFailure + " " + "For \(FailoverWords.span(waitingTime)), the broker waited for an unidentified node."
+    }
+
+    private var timeWaitingForUnknownNode: Milliseconds {
+        zip(moments, moments.dropFirst()).reduce(0.0) { total, pair in
             let (moment, nextMoment) = pair
             guard moment.state.cluster.isWaitingForUnknownNode else { return total }
             return total + (nextMoment.state.time - moment.state.time) / .milliseconds(1)
         }
-        let absences = absences(nodes)
-        let queueNames = queues.map(\.name).distinctNames
+    }
+
+    private var unobservedSentence: String? {
+        let unobservedTime = unobserved.reduce(0) { $0 + $1.least }
+        return unobservedTime > 0 ? "For \(FailoverWords.span(unobservedTime)), nothing was observed." : nil
+    }
+
+    /// Describes the first alarm, with its end if it has ended.
+    private var alarmSentence: String? {
         let alarms = events.filter { $0.kind == .alarm }
-        let alarm = alarms.first { $0.level != .good }.map { alarm in
-            let end = alarms.first { $0.level == .good && $0.subject == alarm.subject }.map { " to " + clock($0.time) }
-            return "From \(clock(alarm.time))\(end ?? ""), \(alarm.subject): \(alarm.text)."
+        guard let alarm = alarms.first(where: { $0.level != .good }) else { return nil }
+        let end = alarms.first { $0.level == .good && $0.subject == alarm.subject }.map { " to " + clock($0.time) }
+        return "From \(clock(alarm.time))\(end ?? ""), \(alarm.subject): \(alarm.text)."
+    }
+
+    private func affectedQueuesSentence(_ queues: [QueueOutage]) -> String? {
+        let queueNames = queues.map(\.name).distinctNames
+        guard !queueNames.isEmpty else { return nil }
+        return "Of the watched queues, \(queueNames.listed) \(queueNames.count == 1 ? "was" : "were") affected."
+    }
+
+    private var splitBrainSentence: String? {
+        log.events.first { $0.kind == .split }.map { "From \(clock(logged: $0.at)) there was a split brain." }
+    }
+
+    private var restartAfterPartitionSentence: String? {
+        nodeRestartedAfterPartition.map {
+            "\($0) restarted after it was cut off. On RabbitMQ 3 this discards data held only on its side, such as "
+                + "messages of mirrored queues."
         }
+    }
+
+    private var remainingProblemsSentence: String? {
         // A queue's problem that is older than the recording is not part of the incident.
         let remainingProblems = Verdict(last.problems).alarms.map(\.problem).filter {
             $0.kind.isOfCluster || $0.isBeginKnown
         }
-        let lines: [[String?]] = [
-            [
-                (absences.isEmpty ? "No node was seen to fail" : listed(absences)) + ".",
-                absences.isEmpty && waitingTime >= Self.minNotableWait
-                    ? "For \(FailoverWords.span(waitingTime)), the broker waited for an unidentified node."
-                    : nil,
-                unobservedTime > 0 ? "For \(FailoverWords.span(unobservedTime)), nothing was observed." : nil,
-            ],
-            [
-                alarm,
-                queueNames.isEmpty
-                    ? nil
-                    : "Of the watched queues, \(queueNames.listed) \(queueNames.count == 1 ? "was" : "were") affected.",
-            ],
-            [
-                clients.map(lossSentence),
-                log.events.first { $0.kind == .split }.map { "From \(clock(logged: $0.at)) there was a split brain." },
-                restartedApart.map {
-                    "\($0) restarted after it was cut off. On RabbitMQ 3 this discards data held only on its side, such as "
-                        + "messages of mirrored queues."
-                },
-            ],
-            [last.aftermath.text],
-            [remainingProblems.isEmpty ? nil : "At the end: \(listed(remainingProblems.map(\.clause)))."],
-        ]
-        return lines.map { $0.compactMap { $0 }.joined(separator: " ") }.filter { !$0.isEmpty }
+        return remainingProblems.isEmpty ? nil : "At the end: \(listed(remainingProblems.map(\.clause)))."
     }
 
     private func lossSentence(_ clients: ClusterTimeline.Clients) -> String {
@@ -195,27 +225,32 @@ private struct Report {
     private func absences(_ nodes: [Absence]) -> [String] {
         let knownAbsences = nodes.filter(\.isKnown)
         let nodeNames = knownAbsences.sorted { $0.milliseconds > $1.milliseconds }.map(\.node).distinctNames
-        let absences = nodeNames.map { name -> String in
-            let nodeAbsences = knownAbsences.filter { $0.node == name }
-            let longAbsences = nodeAbsences.filter(\.isLong)
-            let listedAbsences = longAbsences.isEmpty ? [nodeAbsences[0]] : Array(longAbsences.prefix(Self.maxListed))
-            let firstAbsence = listedAbsences[0]
-            func hasFirstState(_ absence: Absence) -> Bool { absence.state == firstAbsence.state }
-            let unlistedRepeats = nodeAbsences.count(where: hasFirstState) - listedAbsences.count(where: hasFirstState)
-            let laterClauses = listedAbsences.dropFirst().map { ", later \($0.state) for \($0.length)" }
-            return firstAbsence.outage.words + laterClauses.joined()
-                + (unlistedRepeats > 0 ? ", and \(firstAbsence.state) \(unlistedRepeats.counting("more time"))" : "")
-        }
+        return nodeNames.map { name in absenceClause(knownAbsences.filter { $0.node == name }) } + membershipClauses
+    }
+
+    /// Describes the absences of one node, of which there is at least one: the long ones, or else the first.
+    private func absenceClause(_ nodeAbsences: [Absence]) -> String {
+        let longAbsences = nodeAbsences.filter(\.isLong)
+        let listedAbsences = longAbsences.isEmpty ? [nodeAbsences[0]] : Array(longAbsences.prefix(Self.maxListed))
+        let firstAbsence = listedAbsences[0]
+        func hasFirstState(_ absence: Absence) -> Bool { absence.state == firstAbsence.state }
+        let unlistedRepeats = nodeAbsences.count(where: hasFirstState) - listedAbsences.count(where: hasFirstState)
+        let laterClauses = listedAbsences.dropFirst().map { ", later \($0.state) for \($0.length)" }
+        return firstAbsence.outage.words + laterClauses.joined()
+            + (unlistedRepeats > 0 ? ", and \(firstAbsence.state) \(unlistedRepeats.counting("more time"))" : "")
+    }
+
+    /// One clause for each node that joined the cluster or was removed from it.
+    private var membershipClauses: [String] {
         let verbs: [ClusterTimeline.Event.Kind: String] = [.removed: "was removed", .joined: "joined"]
-        return absences
-            + log.events.filter { isInTime(until: $0.at) }.compactMap { event in
-                verbs[event.kind].map { "\(event.node) \($0) by \(clock(logged: event.at))" }
-            }
+        return log.events.filter { isInTime(until: $0.at) }.compactMap { event in
+            verbs[event.kind].map { "\(event.node) \($0) by \(clock(logged: event.at))" }
+        }
     }
 
     /// The name of a RabbitMQ 3 node that restarted after a partition, automatically or not. Such a node discards its
     /// own data and takes the other side's.
-    private var restartedApart: String? {
+    private var nodeRestartedAfterPartition: String? {
         guard let broker = last.capabilities, broker.product == .rabbitMQ, broker.mirrorsQueues else { return nil }
         return log.nodes.first { node in
             let states = log.periods(ofNode: node.name).map(\.state)
@@ -273,29 +308,42 @@ private struct Report {
         let outage: Interruption
     }
 
+    /// The absences of all nodes and links, in the order in which they began.
     private var nodes: [Absence] {
+        let linkPeriods = log.linkPeriods.map {
+            (name: "The link " + ($0.begin.link ?? []).sorted().joined(separator: " – "), period: $0)
+        }
+        let observedAbsences = (notableNodePeriods + linkPeriods).filter { isInTime($0.period) }
+            .map { absence(of: $0.name, during: $0.period) }
+        return (observedAbsences + unseenRestarts).sorted { $0.begin < $1.begin }
+    }
+
+    /// The periods in which a node was unhealthy, without brief starts, which are normal, and without unobserved
+    /// periods, which are listed under "Not measured".
+    private var notableNodePeriods: [(name: String, period: ClusterLog.Period)] {
         let names = Set(log.nodes.map(\.name)).union(log.events.filter { $0.kind == .removed }.map(\.node))
         let gaps = Set(log.unobserved.map(\.from))
-        // Leave out brief starts, which are normal, and unobserved periods, which are listed under "Not measured".
         func isNotable(_ period: ClusterLog.Period) -> Bool {
             if period.state == .unknown { return !gaps.contains(period.from) && period.least >= Self.minNotableUnknown }
             return period.state != .starting || period.least >= Self.minNotableStart
         }
-        let nodePeriods = names.sorted().flatMap { name in
-            log.periods(ofNode: name).filter(isNotable).map { (name, $0) }
+        return names.sorted().flatMap { name in
+            log.periods(ofNode: name).filter(isNotable).map { (name: name, period: $0) }
         }
-        let linkPeriods = log.linkPeriods.map {
-            ("The link " + ($0.begin.link ?? []).sorted().joined(separator: " – "), $0)
-        }
-        let observedAbsences = (nodePeriods + linkPeriods).filter { isInTime($0.1) }.map { name, period in
-            let isSlow = if case .link(_, _, .slow)? = period.begin.fault { true } else { false }
-            return Absence(
-                node: name, state: period.state?.rawValue ?? (isSlow ? "slow" : "cut"), from: begin(of: period),
-                length: length(of: period), evidence: period.begin.isInjected ? "injected" : period.begin.text,
-                begin: period.from, milliseconds: period.likelyLength,
-                isKnown: period.state != .unknown, isLong: period.least >= Self.minLongAbsence)
-        }
-        let unseenRestarts = log.events.filter { $0.kind == .restarted && isInTime(until: $0.at) }.map { restart in
+    }
+
+    private func absence(of name: String, during period: ClusterLog.Period) -> Absence {
+        let isSlow = if case .link(_, _, .slow)? = period.begin.fault { true } else { false }
+        return Absence(
+            node: name, state: period.state?.rawValue ?? (isSlow ? "slow" : "cut"), from: begin(of: period),
+            length: length(of: period), evidence: period.begin.isInjected ? "injected" : period.begin.text,
+            begin: period.from, milliseconds: period.likelyLength,
+            isKnown: period.state != .unknown, isLong: period.least >= Self.minLongAbsence)
+    }
+
+    /// The restarts that only a node's uptime revealed.
+    private var unseenRestarts: [Absence] {
+        log.events.filter { $0.kind == .restarted && isInTime(until: $0.at) }.map { restart in
             Absence(
                 node: restart.node, state: "down",
                 from: "between \(clock(logged: restart.earliest)) and \(clock(logged: restart.at))",
@@ -304,7 +352,6 @@ private struct Report {
                 begin: restart.earliest, milliseconds: restart.at - restart.earliest, isKnown: true, isLong: true,
                 isUnseenRestart: true)
         }
-        return (observedAbsences + unseenRestarts).sorted { $0.begin < $1.begin }
     }
 
     private func begin(of period: ClusterLog.Period) -> String {
@@ -332,48 +379,54 @@ private struct Report {
     private var queues: [QueueOutage] {
         guard !log.isPolled else { return polledQueues }
         let incidents = log.incidents
-        let allMoments = recording.past.moments
         return incidents.enumerated().flatMap { number, incident -> [QueueOutage] in
             let nextIncidentStart = incidents.dropFirst(number + 1).first?.earliest ?? .infinity
             let until = min(nextIncidentStart, incident.at + Incident.repairSpan, log.now + 1)
             let repairEnd = log.repair(after: incident).map { min($0.upperBound, nextIncidentStart) } ?? until
             guard isInTime(until: repairEnd) else { return [] }
-            // Use the last moment that belongs to this incident, but none from before the incident.
-            let lastIndexOfIncident = allMoments.lastIndex { $0.timeline.now < until } ?? 0
-            let firstIndexOfIncident = allMoments.firstIndex { $0.timeline.now >= incident.at } ?? 0
-            let place = max(lastIndexOfIncident, firstIndexOfIncident)
-            let timeline = FailoverTimeline(recording.past.state(at: place).clusterLog, width: 1, incident: incident)
-            let startTime = clock(logged: incident.at)
+            let timeline = failoverTimeline(of: incident, until: until)
             // The outages of the probe's queues are reported in the section on messages.
             let userQueues = timeline.queues.filter { !$0.id.name.hasPrefix(ProbeReading.prefix) }
             let affectedQueues = userQueues.filter { $0.leaderlessTime != nil || $0.outage.gap != nil || $0.wasDown }
-            return affectedQueues.map { queue in
-                let downTimeText = FailoverWords.downTime(queue, precision: timeline.precision)
-                let leaderlessText =
-                    queue.leaderlessTime != nil ? FailoverWords.leadership(queue) : downTimeText ?? Figures.notProvided
-                let span = queue.downTime ?? queue.leaderlessTime
-                let trouble =
-                    queue.outage.gap == nil
-                    ? "was unavailable for \(leaderlessText)" : "confirmed nothing for \(FailoverWords.outage(queue))"
-                return QueueOutage(
-                    name: queue.id.name,
-                    cells: [
-                        queue.id.name, "\(startTime) \(incident.cause.subject) \(incident.verb(nil))", leaderlessText,
-                        queue.isMeasured ? FailoverWords.outage(queue) : "not measured",
-                    ],
-                    outage: (
-                        "\(queue.id.name) \(trouble), from \(startTime)",
-                        queue.outage.milliseconds ?? span?.most ?? span?.least ?? 0
-                    ))
-            }
+            return affectedQueues.map { outage(of: $0, in: incident, precision: timeline.precision) }
         }
+    }
+
+    /// The timeline of an incident, from the last moment before `until`, but from none before the incident.
+    private func failoverTimeline(of incident: Incident, until: Milliseconds) -> FailoverTimeline {
+        let allMoments = recording.past.moments
+        let lastIndexOfIncident = allMoments.lastIndex { $0.timeline.now < until } ?? 0
+        let firstIndexOfIncident = allMoments.firstIndex { $0.timeline.now >= incident.at } ?? 0
+        let place = max(lastIndexOfIncident, firstIndexOfIncident)
+        return FailoverTimeline(recording.past.state(at: place).clusterLog, width: 1, incident: incident)
+    }
+
+    private func outage(of queue: FailoverTimeline.QueueLine, in incident: Incident, precision: Double) -> QueueOutage {
+        let startTime = clock(logged: incident.at)
+        let downTimeText = FailoverWords.downTime(queue, precision: precision)
+        let leaderlessText =
+            queue.leaderlessTime != nil ? FailoverWords.leadership(queue) : downTimeText ?? Figures.notProvided
+        let span = queue.downTime ?? queue.leaderlessTime
+        let trouble =
+            queue.outage.gap == nil
+            ? "was unavailable for \(leaderlessText)" : "confirmed nothing for \(FailoverWords.outage(queue))"
+        return QueueOutage(
+            name: queue.id.name,
+            cells: [
+                queue.id.name, "\(startTime) \(incident.cause.subject) \(incident.verb(nil))", leaderlessText,
+                queue.isMeasured ? FailoverWords.outage(queue) : "not measured",
+            ],
+            outage: (
+                "\(queue.id.name) \(trouble), from \(startTime)",
+                queue.outage.milliseconds ?? span?.most ?? span?.least ?? 0
+            ))
     }
 
     private var polledQueues: [QueueOutage] {
         let periods = log.knownQueues.filter { !$0.id.name.hasPrefix(ProbeReading.prefix) }.flatMap { queue in
-            log.periods(of: queue).filter(isInTime).map { (queue.id.name, $0) }
+            log.periods(of: queue).filter(isInTime).map { (name: queue.id.name, period: $0) }
         }
-        return periods.sorted { $0.1.from < $1.1.from }.map { name, period in
+        return periods.sorted { $0.period.from < $1.period.from }.map { name, period in
             QueueOutage(
                 name: name,
                 cells: [name, "\(begin(of: period)) on \(period.begin.node)", length(of: period), "not measured"],
@@ -446,6 +499,16 @@ private struct Report {
             "Anything from \(clock(logged: $0.from)) to \(clock(logged: $0.until)): "
                 + "no node answered, or the console was not running."
         }
+        gaps += stalePeriodSentences
+        if recording.isCutOff, times.upperBound.isInfinite {
+            gaps.append("Anything after \(clock(last.time)): the file is truncated.")
+        }
+        return gaps
+    }
+
+    /// One sentence for each long period in which the broker reported no rates and lists.
+    private var stalePeriodSentences: [String] {
+        var sentences: [String] = []
         var staleSince: Duration?
         for (place, moment) in moments.enumerated() {
             let isStale = moment.state.status != .live || moment.state.cluster.hasHangingLists
@@ -454,12 +517,9 @@ private struct Report {
             guard endsStalePeriod, let start = staleSince.take(),
                 moment.state.time - start > Self.minStaleTime
             else { continue }
-            gaps.append("Rates and lists from \(clock(start)) to \(clock(moment.state.time)): none were reported.")
+            sentences.append("Rates and lists from \(clock(start)) to \(clock(moment.state.time)): none were reported.")
         }
-        if recording.isCutOff, times.upperBound.isInfinite {
-            gaps.append("Anything after \(clock(last.time)): the file is truncated.")
-        }
-        return gaps
+        return sentences
     }
 }
 

@@ -47,14 +47,8 @@ extension RecordingWriter {
         var failure: (any Error)?
         do {
             for await monitor in states {
-                if case .refused(let error) = monitor.status { throw error }
-                if case .unreachable(let error) = monitor.status, monitor.capabilities == nil { throw error }
-                if let vhost, !hasFoundVhost, let vhosts = monitor.vhosts.value {
-                    guard vhosts.contains(where: { $0.name.exact == vhost.exact }) else {
-                        throw EndpointError.notFound("vhost '\(vhost)'")
-                    }
-                    hasFoundVhost = true
-                }
+                try Self.requireAccess(monitor)
+                if let vhost, !hasFoundVhost { hasFoundVhost = try Self.confirmsVhost(vhost, monitor) }
                 if monitor.counted != nil, monitor.queues.sampledAt != countedAt {
                     countedAt = monitor.queues.sampledAt
                     client.send(.focus(Focus(rows: Self.queuesToRead(monitor))))
@@ -72,6 +66,21 @@ extension RecordingWriter {
         past.close()
         try add(past, [], of: broker)
         if let failure { throw failure }
+    }
+
+    /// Throws if the broker refuses the user, or is unreachable and has never answered.
+    private static func requireAccess(_ monitor: MonitorState) throws {
+        if case .refused(let error) = monitor.status { throw error }
+        if case .unreachable(let error) = monitor.status, monitor.capabilities == nil { throw error }
+    }
+
+    /// Whether the broker has listed the vhost; false until the list arrives. Throws if the list lacks the vhost.
+    private static func confirmsVhost(_ vhost: String, _ monitor: MonitorState) throws -> Bool {
+        guard let vhosts = monitor.vhosts.value else { return false }
+        guard vhosts.contains(where: { $0.name.exact == vhost.exact }) else {
+            throw EndpointError.notFound("vhost '\(vhost)'")
+        }
+        return true
     }
 
     /// The queues worth reading individually on a broker with many: those with a problem, and the fullest.

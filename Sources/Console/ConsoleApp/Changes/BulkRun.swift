@@ -56,17 +56,21 @@ struct BulkRun: Sendable {
                 caveats.append(words)
             }
         case .success: break
-        case .failure(let error):
-            recordFailure(error.message)
-            // Each further change would wait just as long, and the broker might still apply it at any later time.
-            if error.leavesResultUnknown { stop(because: "the last result is unknown") }
-            // The step of the undo that restores the object has failed. Stop, because the later steps depend on that
-            // object.
-            let isRestoringStep = done == 1 || sent?.job != nil
-            if undo != nil, isRestoringStep {
-                isRestored = false
-                stop()
-            }
+        case .failure(let error): recordError(error)
+        }
+    }
+
+    /// Records a change that failed, and stops the run if the remaining changes should not be sent.
+    private mutating func recordError(_ error: EndpointError) {
+        recordFailure(error.message)
+        // Each further change would wait just as long, and the broker might still apply it at any later time.
+        if error.leavesResultUnknown { stop(because: "the last result is unknown") }
+        // The step of the undo that restores the object has failed. Stop, because the later steps depend on that
+        // object.
+        let isRestoringStep = done == 1 || sent?.job != nil
+        if undo != nil, isRestoringStep {
+            isRestored = false
+            stop()
         }
     }
 
@@ -87,17 +91,7 @@ struct BulkRun: Sendable {
 
     /// The progress, or at the end the result.
     var status: StatusMessage {
-        let messageCounts =
-            removed > 0
-            ? ", \(removed.grouped) messages deleted" : moved.map { ", " + $0.tally.words($0.order) } ?? ""
-        let details = messageCounts + caveats.map { "; " + $0 }.joined()
-        if dropped > 0 {
-            let errors = failed > 0 ? "\(failed) failed: \(firstError ?? "")" : nil
-            let reasons = [stopReason, errors].compactMap { $0 }
-            let summary = "\(verb): stopped after \(total - dropped) of \(total)\(details)"
-            return StatusMessage(
-                outcome: reasons.isEmpty ? .note : .failed, text: ([summary] + reasons).joined(separator: "; "))
-        }
+        if dropped > 0 { return stoppedStatus }
         if !waiting.isEmpty || done < total {
             let stopHint = waiting.isEmpty ? "" : "; esc stops it"
             return StatusMessage(outcome: .pending, text: "\(verb): \(done) of \(total)\(details)\(stopHint)")
@@ -109,5 +103,22 @@ struct BulkRun: Sendable {
         }
         return StatusMessage(
             outcome: .failed, text: "\(verb): \(failed) of \(total) failed\(details): \(firstError ?? "")")
+    }
+
+    /// The status of a run that was stopped, with the reasons.
+    private var stoppedStatus: StatusMessage {
+        let errors = failed > 0 ? "\(failed) failed: \(firstError ?? "")" : nil
+        let reasons = [stopReason, errors].compactMap { $0 }
+        let summary = "\(verb): stopped after \(total - dropped) of \(total)\(details)"
+        return StatusMessage(
+            outcome: reasons.isEmpty ? .note : .failed, text: ([summary] + reasons).joined(separator: "; "))
+    }
+
+    /// What became of the messages so far, to append to the status; empty if there is nothing to say.
+    private var details: String {
+        let messageCounts =
+            removed > 0
+            ? ", \(removed.grouped) messages deleted" : moved.map { ", " + $0.tally.words($0.order) } ?? ""
+        return messageCounts + caveats.map { "; " + $0 }.joined()
     }
 }

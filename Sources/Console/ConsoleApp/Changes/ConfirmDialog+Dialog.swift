@@ -33,45 +33,75 @@ extension ConfirmDialog: ConsoleDialog {
     }
 
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
-        let words = mutation.words
-        let vhost = mutation.target.vhost
         let width = canvas.dialogWidth
+        var lines = targetLines(state) + [.empty]
+        lines += consequenceLines(at: state.now, width: width)
+        lines += typedNameLines(width: width)
+        lines += optionLines
+        canvas.putDialog(question, lines + [.empty, buttonLine], badge: state.contextBadge, page: state.dialogPage)
+    }
+
+    /// The dialog's title, with the number of messages that would be deleted.
+    private var question: String {
+        let words = mutation.words
+        var title = "\(words.verb.capitalizedFirst) \(words.noun)?"
+        if case .known(let radius) = lookup, let lostCount = radius.lostMessages, lostCount > 0 {
+            title += " \(Figures.messages(lostCount)) will be deleted"
+        }
+        return title
+    }
+
+    /// Names the object, its vhost and its broker.
+    private func targetLines(_ state: ConsoleState) -> [DialogLine] {
+        let vhost = mutation.target.vhost
         let place = "\(vhost.isEmpty ? "on" : "vhost \(vhost) on") \(state.monitor.endpoint)"
-        var lines: [DialogLine] = [.text(words.title, .title), .text(place, .dim)]
-        lines += (mutation.usesAMQP ? state.amqpAddressLines : []) + [.empty]
+        let lines: [DialogLine] = [.text(mutation.words.title, .title), .text(place, .dim)]
+        return lines + (mutation.usesAMQP ? state.amqpAddressLines : [])
+    }
+
+    /// What the change would do, or why that is not known.
+    private func consequenceLines(at now: Duration, width: Int) -> [DialogLine] {
         switch lookup {
         case .pending where followsForm:
-            lines += DialogLine.wrap(
+            DialogLine.wrap(
                 "Checking for side effects. If there are none, the change is made without a question …", .text, width)
-        case .pending: lines.append(.text("Refreshing the \(words.noun) …", .text))
-        case .failed(let error): lines += DialogLine.wrap(error.message, .critical, width, limit: 4)
-        case .known(let radius):
-            lines += radius.phrases(at: state.now).flatMap { DialogLine.wrap($0.text, $0.role, width) }
+        case .pending: [.text("Refreshing the \(mutation.words.noun) …", .text)]
+        case .failed(let error): DialogLine.wrap(error.message, .critical, width, limit: 4)
+        case .known(let radius): radius.phrases(at: now).flatMap { DialogLine.wrap($0.text, $0.role, width) }
         }
-        if stops.contains(.name) {
-            let reason = typingReason == .manyMessages ? "Many messages" : "No message count yet"
-            let request = typingReason == .always ? "Type" : "\(reason): type"
-            let name =
-                mutation.target.name == words.title || words.isAboutQueue
-                ? "the \(words.noun)'s name" : mutation.target.name
-            lines += [.empty] + DialogLine.wrap("\(request) \(name) to confirm.", .warning, width)
-            lines.append(.field("name", typedName, isFocused: focus == .name))
-            if refusedPaste { lines.append(.text("Type the name; pasting is disabled.", .warning)) }
-        }
-        if !options.isEmpty { lines.append(.empty) }
-        lines += options.enumerated().map { index, option in
+    }
+
+    /// The request to type the object's name, and the field for it; empty if the name is not required.
+    private func typedNameLines(width: Int) -> [DialogLine] {
+        guard stops.contains(.name) else { return [] }
+        let words = mutation.words
+        let reason = typingReason == .manyMessages ? "Many messages" : "No message count yet"
+        let request = typingReason == .always ? "Type" : "\(reason): type"
+        let name =
+            mutation.target.name == words.title || words.isAboutQueue
+            ? "the \(words.noun)'s name" : mutation.target.name
+        var lines = [.empty] + DialogLine.wrap("\(request) \(name) to confirm.", .warning, width)
+        lines.append(.field("name", typedName, isFocused: focus == .name))
+        if refusedPaste { lines.append(.text("Type the name; pasting is disabled.", .warning)) }
+        return lines
+    }
+
+    private var optionLines: [DialogLine] {
+        guard !options.isEmpty else { return [] }
+        let choices: [DialogLine] = options.enumerated().map { index, option in
             .choice(DialogLine.check(option.isOn), option.label, isFocused: focus == .option(index))
         }
+        return [.empty] + choices
+    }
+
+    private var buttonLine: DialogLine {
+        let words = mutation.words
         var buttons = [("Cancel", isFocused: focus == .cancel, isEnabled: true)]
         if stops.contains(.confirm) {
             let label = words.button ?? words.verb.capitalizedFirst
             buttons.append((label, isFocused: focus == .confirm, isEnabled: canConfirm))
         }
-        var title = "\(words.verb.capitalizedFirst) \(words.noun)?"
-        if case .known(let radius) = lookup, let lostCount = radius.lostMessages, lostCount > 0 {
-            title += " \(Figures.messages(lostCount)) will be deleted"
-        }
-        canvas.putDialog(title, lines + [.empty, .buttons(buttons)], badge: state.contextBadge, page: state.dialogPage)
+        return .buttons(buttons)
     }
 }
 

@@ -28,6 +28,12 @@ struct UnknownResult: Sendable {
     }
 
     var title: String { "\(mutation.words.verb) \(mutation.words.title)" }
+
+    /// Schedules the next check, and keeps track of how long the change has been missing without interruption.
+    fileprivate mutating func recordCheck(isAbsent: Bool, at now: Duration) {
+        absentSince = isAbsent ? absentSince ?? now : nil
+        nextCheck = now + Self.checkInterval
+    }
 }
 
 extension ConsoleState {
@@ -76,12 +82,7 @@ extension ConsoleState {
         guard let place = unknownResults.firstIndex(where: { $0.mutation == mutation }) else { return [] }
         var result = unknownResults[place]
         let hasMajority = monitor.nodes.value != nil && !monitor.nodes.isStale && missingMajority == nil
-        if isDone == false, hasMajority {
-            result.absentSince = result.absentSince ?? now
-        } else {
-            result.absentSince = nil
-        }
-        result.nextCheck = now + UnknownResult.checkInterval
+        result.recordCheck(isAbsent: isDone == false && hasMajority, at: now)
         unknownResults[place] = result
         if isDone == true {
             let age = Figures.age(now - result.since)

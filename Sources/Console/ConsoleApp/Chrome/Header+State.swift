@@ -54,47 +54,76 @@ extension Header {
     }
 
     private static func left(_ state: ConsoleState, _ brevity: Brevity) -> [Piece] {
+        let pieces: [Piece?] = [
+            namePiece(state, brevity),
+            state.settings.label.map { Piece(text: $0, role: .badge) },
+            lockPiece(state),
+            productPiece(state, brevity),
+            userPiece(state, brevity),
+            Piece(text: "vhost:\(state.pageRequest.vhost ?? "all")", role: .text),
+            nodeCountPiece(state.monitor.cluster),
+            extraAddressPiece(state, brevity),
+        ]
+        return pieces.compactMap { $0 }
+    }
+
+    /// The name of the context, or else the broker's address.
+    private static func namePiece(_ state: ConsoleState, _ brevity: Brevity) -> Piece {
+        if let context = state.configuredContext {
+            guard let color = context.color else { return Piece(text: context.name, role: .title) }
+            return Piece(text: " \(context.name) ", role: color.role, isBadge: true)
+        }
+        let endpoint = state.monitor.endpoint
+        let address = brevity.contains(.details) ? String(endpoint.split(separator: "://").last ?? "") : endpoint
+        return Piece(text: embeddedName(state, brevity) ?? address, role: .title)
+    }
+
+    /// The product name, if it replaces the embedded broker's address, which is not worth the room on a narrow screen.
+    private static func embeddedName(_ state: ConsoleState, _ brevity: Brevity) -> String? {
+        guard state.isEmbedded, state.configuredContext == nil, brevity.contains(.details) else { return nil }
+        return state.monitor.capabilities?.productTitle
+    }
+
+    private static func lockPiece(_ state: ConsoleState) -> Piece? {
+        if state.settings.isReadOnly { return Piece(text: "read-only", role: .badge) }
+        if state.writeGuard.lock.isClosed(at: state.now) { return Piece(text: "locked", role: .badge) }
+        guard let timeLeft = state.writeGuard.lock.openFor(at: state.now) else { return nil }
+        return Piece(text: "unlocked \(Figures.age(timeLeft))", role: .warning)
+    }
+
+    /// The product and its version, or a warning that the nodes run different releases.
+    private static func productPiece(_ state: ConsoleState, _ brevity: Brevity) -> Piece? {
         let monitor = state.monitor
-        let broker = state.monitor.capabilities
-        let context = state.settings.context.flatMap { $0.isConfigured ? $0 : nil }
-        let address =
-            brevity.contains(.details) ? String(monitor.endpoint.split(separator: "://").last ?? "") : monitor.endpoint
-        // The address of the embedded broker is not worth the room, so the product name is shown instead.
-        let showsProductAsName = state.isEmbedded && context == nil && brevity.contains(.details)
-        let embeddedName = showsProductAsName ? broker?.productTitle : nil
-        var pieces = [Piece(text: context?.name ?? embeddedName ?? address, role: .title)]
-        if let context, let color = context.color {
-            pieces = [Piece(text: " \(context.name) ", role: color.role, isBadge: true)]
-        }
-        if let label = state.settings.label { pieces.append(Piece(text: label, role: .badge)) }
-        if state.settings.isReadOnly {
-            pieces.append(Piece(text: "read-only", role: .badge))
-        } else if state.writeGuard.lock.isClosed(at: state.now) {
-            pieces.append(Piece(text: "locked", role: .badge))
-        } else if let timeLeft = state.writeGuard.lock.openFor(at: state.now) {
-            pieces.append(Piece(text: "unlocked \(Figures.age(timeLeft))", role: .warning))
-        }
         if monitor.releases.count > 1 {
             let text =
                 brevity.contains(.product) ? "mixed releases" : "RabbitMQ " + monitor.releases.joined(separator: " + ")
-            pieces.append(Piece(text: text, role: .warning))
-        } else if let broker, embeddedName == nil, !brevity.contains(.product) {
-            pieces.append(Piece(text: broker.productTitle, role: .dim))
+            return Piece(text: text, role: .warning)
         }
-        if let user = broker?.user, !brevity.contains(.user) { pieces.append(Piece(text: user.name, role: .dim)) }
-        pieces.append(Piece(text: "vhost:\(state.pageRequest.vhost ?? "all")", role: .text))
-        let nodes = monitor.cluster.nodes
-        if !nodes.isEmpty, monitor.cluster.hasAllNodes {
-            let servingCount = monitor.cluster.servingCount
-            let areAllServing = nodes.allSatisfy(\.isServing) && !monitor.cluster.isOutOfContact
-            let role: ThemeRole =
-                if nodes.contains(where: \.isAway) { .critical } else if areAllServing { .text } else { .warning }
-            pieces.append(Piece(text: "nodes \(servingCount)/\(nodes.count)", role: role))
+        guard let broker = monitor.capabilities, embeddedName(state, brevity) == nil, !brevity.contains(.product) else {
+            return nil
         }
-        if !brevity.contains(.addresses), let extraAddress = context == nil ? state.ownAMQPAddress : monitor.endpoint {
-            pieces.append(Piece(text: extraAddress, role: .dim))
-        }
-        return pieces
+        return Piece(text: broker.productTitle, role: .dim)
+    }
+
+    private static func userPiece(_ state: ConsoleState, _ brevity: Brevity) -> Piece? {
+        guard let user = state.monitor.capabilities?.user, !brevity.contains(.user) else { return nil }
+        return Piece(text: user.name, role: .dim)
+    }
+
+    private static func nodeCountPiece(_ cluster: Cluster) -> Piece? {
+        let nodes = cluster.nodes
+        guard !nodes.isEmpty, cluster.hasAllNodes else { return nil }
+        let areAllServing = nodes.allSatisfy(\.isServing) && !cluster.isOutOfContact
+        let role: ThemeRole =
+            if nodes.contains(where: \.isAway) { .critical } else if areAllServing { .text } else { .warning }
+        return Piece(text: "nodes \(cluster.servingCount)/\(nodes.count)", role: role)
+    }
+
+    /// The address behind a context's name, or the AMQP address of the embedded broker.
+    private static func extraAddressPiece(_ state: ConsoleState, _ brevity: Brevity) -> Piece? {
+        guard !brevity.contains(.addresses) else { return nil }
+        let address = state.configuredContext == nil ? state.ownAMQPAddress : state.monitor.endpoint
+        return address.map { Piece(text: $0, role: .dim) }
     }
 
     /// The problems of nodes, followed by counts of the other problems. The result is green only if everything was
@@ -108,14 +137,7 @@ extension Header {
         let knowsNodeProblems = monitor.cluster.isAsked && !nodeProblems.isEmpty
         guard isAnswering || knowsNodeProblems else { return [] }
         var pieces: [Piece] = []
-        if let first = nodeProblems.first, let severity = nodeProblems.map(\.severity).max() {
-            let name = TextWidth.cutMiddle(state.nodeNames.fit(state.brief(first), 26), 26)
-            let countText =
-                nodeProblems.allSatisfy { $0.kind == .alarm }
-                ? "\(nodeProblems.count) alarms" : "\(nodeProblems.count) node problems"
-            let summary = nodeProblems.count == 1 ? name : monitor.cluster.absentNodes ?? countText
-            pieces.append(Piece(text: "\(severity.sign) \(summary)", role: severity.role))
-        }
+        if let piece = nodeProblemsPiece(nodeProblems, state) { pieces.append(piece) }
         pieces += verdict.counts { !$0.problem.kind.isOfCluster }.map {
             Piece(text: "\($0.severity.sign) \(isShort ? $0.count.grouped : $0.text)", role: $0.severity.role)
         }
@@ -127,6 +149,25 @@ extension Header {
         }
         guard pieces.isEmpty else { return pieces + (isShort ? [] : mutedPieces) }
         guard mutedPieces.isEmpty else { return mutedPieces }
+        return noProblemPieces(state, isShort: isShort)
+    }
+
+    /// Names the only problem of a node, or sums up several; nil if there are none.
+    private static func nodeProblemsPiece(_ nodeProblems: [Problem], _ state: ConsoleState) -> Piece? {
+        guard let first = nodeProblems.first, let severity = nodeProblems.map(\.severity).max() else { return nil }
+        let maxWidth = 26
+        let name = TextWidth.cutMiddle(state.nodeNames.fit(state.brief(first), maxWidth), maxWidth)
+        let countText =
+            nodeProblems.allSatisfy { $0.kind == .alarm }
+            ? "\(nodeProblems.count) alarms" : "\(nodeProblems.count) node problems"
+        let summary = nodeProblems.count == 1 ? name : state.monitor.cluster.absentNodes ?? countText
+        return Piece(text: "\(severity.sign) \(summary)", role: severity.role)
+    }
+
+    /// What the header says if no problem was found, depending on whether everything was checked.
+    private static func noProblemPieces(_ state: ConsoleState, isShort: Bool) -> [Piece] {
+        let monitor = state.monitor
+        let verdict = state.verdict
         if verdict.notChecked.isEmpty, monitor.status == .live {
             return [Piece(text: isShort ? "✓ ok" : "✓ no problems", role: .good)]
         }
@@ -137,8 +178,7 @@ extension Header {
 
     /// Whether the data is live, and its age if it is not.
     private static func status(_ state: ConsoleState, _ brevity: Brevity) -> Piece {
-        let (age, isStale) = state.dataAge
-        let ageText = age.map { " " + Figures.age($0) } ?? ""
+        let ageText = state.dataAge.age.map { " " + Figures.age($0) } ?? ""
         if let playback = state.playback {
             let time = state.clock.time(state.monitor.wallClock + playback.position / .seconds(1))
             return Piece(
@@ -149,25 +189,39 @@ extension Header {
         case .refused: return Piece(text: "✖ refused", role: .critical)
         case .connecting: return Piece(text: "○ connecting" + ageText, role: .dim)
         case .live, .stale:
-            if let time = state.past.shownTime {
-                return Piece(text: "paused -\(Figures.age(max(.zero, state.now - time)))", role: .badge, isBadge: true)
-            }
-            if state.monitor.isPaused || state.freshness.isFrozen {
-                return Piece(text: "paused" + (state.monitor.isPaused ? ageText : ""), role: .badge, isBadge: true)
-            }
-            // Individual nodes keep answering while the lists hang, so the Failover panel stays live.
-            let isLive =
-                state.monitor.cluster.hasHangingLists ? state.panel == .failover : state.monitor.status == .live
-            guard isLive, !isStale else { return Piece(text: "▲ stale" + ageText, role: .warning) }
-            // With a long refresh interval, data can be old without being stale.
-            if let age, age >= oldAge { return Piece(text: "● live,\(ageText) old", role: .text) }
-            let interval = brevity.contains(.details) ? "" : " " + Figures.interval(state.freshness.interval)
-            return Piece(text: "● live" + interval, role: .good)
+            return pausedStatus(state, ageText: ageText) ?? refreshStatus(state, brevity, ageText: ageText)
         }
+    }
+
+    /// The status while the screen shows the past or is not refreshed; nil otherwise.
+    private static func pausedStatus(_ state: ConsoleState, ageText: String) -> Piece? {
+        if let time = state.past.shownTime {
+            return Piece(text: "paused -\(Figures.age(max(.zero, state.now - time)))", role: .badge, isBadge: true)
+        }
+        if state.monitor.isPaused || state.freshness.isFrozen {
+            return Piece(text: "paused" + (state.monitor.isPaused ? ageText : ""), role: .badge, isBadge: true)
+        }
+        return nil
+    }
+
+    /// Whether the data that is being refreshed is live or stale.
+    private static func refreshStatus(_ state: ConsoleState, _ brevity: Brevity, ageText: String) -> Piece {
+        let (age, isStale) = state.dataAge
+        // Individual nodes keep answering while the lists hang, so the Failover panel stays live.
+        let isLive =
+            state.monitor.cluster.hasHangingLists ? state.panel == .failover : state.monitor.status == .live
+        guard isLive, !isStale else { return Piece(text: "▲ stale" + ageText, role: .warning) }
+        // With a long refresh interval, data can be old without being stale.
+        if let age, age >= oldAge { return Piece(text: "● live,\(ageText) old", role: .text) }
+        let interval = brevity.contains(.details) ? "" : " " + Figures.interval(state.freshness.interval)
+        return Piece(text: "● live" + interval, role: .good)
     }
 }
 
 extension ConsoleState {
+
+    /// The broker's context, if the configuration names it.
+    fileprivate var configuredContext: ContextLabel? { settings.context.flatMap { $0.isConfigured ? $0 : nil } }
 
     /// The problem of a node in few words: "memory rabbit@mq-1".
     fileprivate func brief(_ problem: Problem) -> String {

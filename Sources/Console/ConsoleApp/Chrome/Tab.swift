@@ -25,17 +25,11 @@ struct Tab {
     ///
     /// Titles are never shortened. The least needed tabs are left out, but never the open one or the last one.
     static func all(_ state: ConsoleState, width: Int) -> [Tab] {
-        let openPanel = state.panel
-        let hiddenPanels = state.hiddenPanels
-        var tabs = PanelID.allCases.filter { $0.key != nil && !hiddenPanels.contains($0) }.map {
-            Tab(.show($0), $0.type.title.tab, isOpen: $0 == openPanel, state)
-        }
-        tabs.append(
-            Tab(.panels, openPanel.key == nil ? openPanel.type.title.tab : "More", isOpen: openPanel.key == nil, state))
+        var tabs = available(state)
         let leastNeeded: [PanelID] = [.consumers, .policies, .channels, .connections]
         // Each tab is preceded by one blank column.
         func totalWidth() -> Int { tabs.reduce(0) { $0 + 1 + $1.columns.count } }
-        for panel in leastNeeded + PanelID.allCases.reversed() where panel != openPanel && totalWidth() > width {
+        for panel in leastNeeded + PanelID.allCases.reversed() where panel != state.panel && totalWidth() > width {
             tabs.removeAll { $0.action.name == panel.name }
         }
         var previousEnd = 0
@@ -43,6 +37,18 @@ struct Tab {
             tabs[index].column = previousEnd + 1
             previousEnd = tabs[index].columns.upperBound
         }
+        return tabs
+    }
+
+    /// A tab for each of this broker's panels that has a key, and the tab of the menu. They have no columns yet.
+    private static func available(_ state: ConsoleState) -> [Tab] {
+        let openPanel = state.panel
+        let hiddenPanels = state.hiddenPanels
+        var tabs = PanelID.allCases.filter { $0.key != nil && !hiddenPanels.contains($0) }.map {
+            Tab(.show($0), $0.type.title.tab, isOpen: $0 == openPanel, state)
+        }
+        tabs.append(
+            Tab(.panels, openPanel.key == nil ? openPanel.type.title.tab : "More", isOpen: openPanel.key == nil, state))
         return tabs
     }
 }

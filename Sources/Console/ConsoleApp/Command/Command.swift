@@ -75,11 +75,17 @@ extension Command {
             guard ["on", "off"].contains(argument) else { return nil }
             self = .tour(argument == "on")
         case "refresh":
-            let digits = argument.hasSuffix("s") ? argument.dropLast() : argument[...]
-            let isPlainDecimal = digits.utf8.allSatisfy { "0123456789.".utf8.contains($0) }
-            guard isPlainDecimal, let seconds = Double(digits), (0.5...60).contains(seconds) else { return nil }
-            self = .interval(.milliseconds(Int((seconds * 1000).rounded())))
+            guard let interval = Self.refreshInterval(argument) else { return nil }
+            self = .interval(interval)
         default: return nil
         }
+    }
+
+    /// Parses seconds from 0.5 to 60, such as "2" or "1.5s".
+    private static func refreshInterval(_ argument: String) -> Duration? {
+        let digits = argument.hasSuffix("s") ? argument.dropLast() : argument[...]
+        let isPlainDecimal = digits.utf8.allSatisfy { "0123456789.".utf8.contains($0) }
+        guard isPlainDecimal, let seconds = Double(digits), (0.5...60).contains(seconds) else { return nil }
+        return .milliseconds(Int((seconds * 1000).rounded()))
     }
 }

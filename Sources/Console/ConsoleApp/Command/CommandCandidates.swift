@@ -22,7 +22,7 @@ struct CommandCandidates: CommandCompleting {
         }
         guard let entry = try? CommandTable.entry(named: String(name)) else { return [] }
         let typedArgument = line[name.endIndex...].drop(while: \.isWhitespace)
-        if entry.argument == .fault { return faults(typedArgument).map { "\(name) \($0)" } }
+        if entry.argument == .fault { return faultCompletions(typedArgument).map { "\(name) \($0)" } }
         return options(of: entry.argument).filter { $0.hasPrefix(typedArgument) }.map { "\(name) \($0)" }
     }
 
@@ -39,7 +39,7 @@ struct CommandCandidates: CommandCompleting {
     }
 
     /// The completions of a fault: first the verb, then the node or nodes.
-    private func faults(_ typed: Substring) -> [String] {
+    private func faultCompletions(_ typed: Substring) -> [String] {
         let words = typed.split(separator: " ", omittingEmptySubsequences: false).map(String.init)
         guard let verb = words.first, words.count > 1 else { return Fault.verbs.filter { $0.hasPrefix(typed) } }
         let finishedWords = words.dropLast()

@@ -46,16 +46,18 @@ extension CommandPrompt: ConsoleDialog {
         return "\(entry.meaning): \(argument.words)"
     }
 
+    /// A completion as it is listed: its argument without the command's name, which is the same in all of them.
+    private static func shortOption(_ option: String) -> String {
+        let maxOptionWidth = 24
+        let name = option.prefix { !$0.isWhitespace }
+        let hasArgument = name.count < option.count
+        return TextWidth.cutMiddle(option.dropFirst(hasArgument ? name.count + 1 : 0), maxOptionWidth)
+    }
+
     /// Draws as many options as fit, so that the current one is visible.
     private func drawOptions(_ options: [String], current: Int?, row: Int, _ canvas: inout Canvas) {
-        let maxOptionWidth = 24
         let gap = 2
-        // The options without the command's name, which is the same in all of them.
-        let words = options.map { option in
-            let name = option.prefix { !$0.isWhitespace }
-            let hasArgument = name.count < option.count
-            return TextWidth.cutMiddle(option.dropFirst(hasArgument ? name.count + 1 : 0), maxOptionWidth)
-        }
+        let words = options.map(Self.shortOption)
         let availableWidth = canvas.size.columns - 2
         var firstVisible = 0
         func width(_ range: ClosedRange<Int>) -> Int { words[range].reduce(-gap) { $0 + TextWidth.of($1) + gap } }

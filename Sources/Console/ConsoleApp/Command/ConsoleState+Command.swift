@@ -35,25 +35,9 @@ extension ConsoleState {
         case .quitNow: return [.quit]
         case .action(let action): return run(action)
         case .on(let action, let name): return run(action, on: name)
-        case .vhost(let name):
-            if let knownVhosts = monitor.vhosts.value, !knownVhosts.contains(where: { $0.name.exact == name.exact }) {
-                let hint =
-                    Spelling.didYouMean(name, among: knownVhosts.map(\.name))
-                    ?? "\(keyName(of: .pickVhost)) lists them all."
-                status = StatusMessage(
-                    outcome: .failed, text: "Unknown vhost '\(name)', or hidden from this user. \(hint)")
-                // The vhost may be new: refresh, so that the next attempt finds it.
-                return [.monitor(.refresh)]
-            }
-            return (panel == .overview ? show(.queues) : []) + pick(vhost: name)
+        case .vhost(let name): return pickVhost(named: name)
         case .context(let name): return switchContext(to: name)
-        case .theme(let name):
-            guard let namedTheme = settings.themes.themes.first(where: { $0.name == name }) else {
-                let names = settings.themes.themes.map(\.name)
-                let hint = Spelling.didYouMean(name, among: names) ?? "Choose from \(names.joined(separator: ", "))."
-                return refuse("Unknown theme \(name). \(hint)")
-            }
-            choose(namedTheme)
+        case .theme(let name): return chooseTheme(named: name)
         case .interval(let interval):
             status = .note("refresh every \(Figures.age(interval)); remote lists at most every 5 s")
             return [.monitor(.setInterval(interval))]
@@ -62,11 +46,37 @@ extension ConsoleState {
         case .fault(let fault):
             guard let reason = refusal(ofAnyPlace: .faultMenu) else { return confirm(.inject(completed(fault))) }
             status = .note("fault: \(reason)")
-        case .tour(let isShown):
-            if isShown, !settings.hasTour { status = .note("the tour is part of 'warren demo'") }
-            if isShown, settings.hasTour { tour = tour ?? Tour() } else { tour = nil }
+        case .tour(let isShown): setTour(isShown: isShown)
         }
         return []
+    }
+
+    private mutating func pickVhost(named name: String) -> [Effect] {
+        if let knownVhosts = monitor.vhosts.value, !knownVhosts.contains(where: { $0.name.exact == name.exact }) {
+            let hint =
+                Spelling.didYouMean(name, among: knownVhosts.map(\.name))
+                ?? "\(keyName(of: .pickVhost)) lists them all."
+            status = StatusMessage(
+                outcome: .failed, text: "Unknown vhost '\(name)', or hidden from this user. \(hint)")
+            // The vhost may be new: refresh, so that the next attempt finds it.
+            return [.monitor(.refresh)]
+        }
+        return (panel == .overview ? show(.queues) : []) + pick(vhost: name)
+    }
+
+    private mutating func chooseTheme(named name: String) -> [Effect] {
+        guard let namedTheme = settings.themes.themes.first(where: { $0.name == name }) else {
+            let names = settings.themes.themes.map(\.name)
+            let hint = Spelling.didYouMean(name, among: names) ?? "Choose from \(names.joined(separator: ", "))."
+            return refuse("Unknown theme \(name). \(hint)")
+        }
+        choose(namedTheme)
+        return []
+    }
+
+    private mutating func setTour(isShown: Bool) {
+        if isShown, !settings.hasTour { status = .note("the tour is part of 'warren demo'") }
+        if isShown, settings.hasTour { tour = tour ?? Tour() } else { tour = nil }
     }
 
     private mutating func run(_ action: Action) -> [Effect] {

@@ -12,18 +12,10 @@ extension ConsoleState {
 
     /// Opens the object that a command names, and performs the action on it.
     mutating func run(_ action: Action, on name: String) -> [Effect] {
-        let matchesByPanel = action.namedIn.map { panel in
-            panel.listing?.arranger.objects(named: name, monitor)
-                ?? objects(in: panel).filter { $0.id.name.exact == name.exact }
-        }
+        let matchesByPanel = action.namedIn.map { loadedObjects(named: name, in: $0) }
         let loadedMatches = matchesByPanel.first { !$0.isEmpty }
-        let matches = loadedMatches ?? action.namedIn.compactMap { unlisted(name, in: $0) }
-        guard let target = matches.first else {
-            let nouns = action.namedIn.compactMap(\.noun).joined(separator: " or ")
-            let hint = Spelling.didYouMean(name, among: action.namedIn.flatMap(objects).map(\.id.name))
-            // The object may be new: refresh, so that the next attempt finds it.
-            return refuse("Unknown \(nouns) \(name). \(hint ?? "Tab lists them all.")") + [.monitor(.refresh)]
-        }
+        let matches = loadedMatches ?? action.namedIn.compactMap { unlistedObject(named: name, in: $0) }
+        guard let target = matches.first else { return refuseUnknownName(name, for: action) }
         // Refuse a name that exists in several vhosts. Two matches with the same ID are not ambiguous: they are a
         // policy and an operator policy, and the command applies to the policy, which comes first.
         if matchesByPanel.contains(matches), matches.contains(where: { $0.id != target.id }) {
@@ -35,9 +27,21 @@ extension ConsoleState {
         return effects + perform(action)
     }
 
+    private func loadedObjects(named name: String, in panel: PanelID) -> [ObjectRef] {
+        panel.listing?.arranger.objects(named: name, monitor)
+            ?? objects(in: panel).filter { $0.id.name.exact == name.exact }
+    }
+
+    private mutating func refuseUnknownName(_ name: String, for action: Action) -> [Effect] {
+        let nouns = action.namedIn.compactMap(\.noun).joined(separator: " or ")
+        let hint = Spelling.didYouMean(name, among: action.namedIn.flatMap(objects).map(\.id.name))
+        // The object may be new: refresh, so that the next attempt finds it.
+        return refuse("Unknown \(nouns) \(name). \(hint ?? "Tab lists them all.")") + [.monitor(.refresh)]
+    }
+
     /// A reference to an object that is not in the loaded list but may still exist; nil if that list is complete and
     /// current. The action reads the object before it does anything else.
-    private func unlisted(_ name: String, in panel: PanelID) -> ObjectRef? {
+    private func unlistedObject(named name: String, in panel: PanelID) -> ObjectRef? {
         guard let listing = panel.listing else { return nil }
         // The list of another panel may be old: it is not polled.
         let isPolled = panel.resources.isSubset(of: self.panel.resources)

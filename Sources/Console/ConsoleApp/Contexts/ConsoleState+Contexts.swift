@@ -106,14 +106,17 @@ extension ConsoleState {
         guard let label = settings.contexts.first(where: { $0.name == opening.name }),
             label.asksForLogin(after: failure)
         else { return refuse("Still on \(contextName): \(opening.name) cannot be opened: \(failure.contextWords)") }
-        let user = opening.user ?? label.user
+        askForLogin(to: label, user: opening.user ?? label.user, after: failure)
+        return []
+    }
+
+    private mutating func askForLogin(to label: ContextLabel, user: String?, after failure: EndpointError) {
         // If no user was given, Warren has tried `guest`, which most brokers refuse. Do not report that as a wrong
         // password.
         let isRefused = failure != .passwordMissing && user != nil
         status = nil
         dialog = Form.login(
             to: label, user: user, refusal: isRefused ? "the broker does not accept this user or password" : nil, self)
-        return []
     }
 
     /// Takes this state off the screen. It still receives the answers of its broker.

@@ -27,13 +27,17 @@ extension Snapshot {
                 _ = state.update(.news([.glance(of: name, result)]), at: .now - start)
             }
         }
-        // Only the table: the header would be about one broker.
-        var canvas = Canvas(Size(columns: size.columns, rows: state.list.rows.count + 1), theme: state.theme)
+        return Snapshot(state: state, text: contextsText(state, columns: size.columns))
+    }
+
+    /// The table of contexts, followed by their problems. The header is left out, because it is about one broker.
+    private static func contextsText(_ state: ConsoleState, columns: Int) -> String {
+        var canvas = Canvas(Size(columns: columns, rows: state.list.rows.count + 1), theme: state.theme)
         let area = Rect(column: 0, row: 0, columns: canvas.size.columns, rows: canvas.size.rows)
         ObjectListView.drawTable(state.list, state, in: area, offset: 0, selected: nil, &canvas)
         let problems = state.contextList.lines.flatMap { line in
             line.problems.map { " ! \(line.label.name): \($0.problem.sentence)".visible }
         }
-        return Snapshot(state: state, text: ([canvas.frame.text] + problems).joined(separator: "\n"))
+        return ([canvas.frame.text] + problems).joined(separator: "\n")
     }
 }

@@ -42,16 +42,7 @@ struct ActionMenu: ConsoleDialog {
         let chosenAction =
             key == .enter ? actions[cursor] : state.settings.keys.action(for: key, among: actions + [.command])
         if let chosenAction { return state.closeDialog { $0.perform(chosenAction) } }
-        let newCursor: Int? =
-            switch key {
-            case .pageUp: max(0, cursor - Self.linesPerPage)
-            case .pageDown: min(cursor + Self.linesPerPage, actions.count - 1)
-            case .home, "g": 0
-            case .end, "G": actions.count - 1
-            // Pressing the key that opens the actions menu again moves to the next line.
-            default: (key == "a" ? .down : key).move(cursor, inMenuOf: actions.count)
-            }
-        if let newCursor {
+        if let newCursor = cursor(after: key) {
             state.dialog = ActionMenu(title: title, actions: actions, cursor: newCursor)
         } else if key.closesMenu {
             state.closeDialog()
@@ -59,16 +50,31 @@ struct ActionMenu: ConsoleDialog {
         return []
     }
 
-    func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
-        let keys = actions.map { action in
-            let name = state.keyName(of: action)
-            guard let key = state.settings.keys.keys(of: action).first else { return name }
-            // Do not show Enter as an action's key, because in a menu it runs the focused line.
-            if key == .enter { return "" }
-            // Add the panel's name, because the key of a tab alone does not say which panel it opens.
-            let isTab = PanelID(rawValue: action.name) != nil
-            return isTab ? "\(name) \(action.name)" : name
+    /// The line to which a key moves the cursor; nil if the key does not move it.
+    private func cursor(after key: Key) -> Int? {
+        switch key {
+        case .pageUp: max(0, cursor - Self.linesPerPage)
+        case .pageDown: min(cursor + Self.linesPerPage, actions.count - 1)
+        case .home, "g": 0
+        case .end, "G": actions.count - 1
+        // Pressing the key that opens the actions menu again moves to the next line.
+        default: (key == "a" ? .down : key).move(cursor, inMenuOf: actions.count)
         }
+    }
+
+    /// The key or the command that the menu shows in front of an action.
+    private static func keyLabel(of action: Action, _ state: ConsoleState) -> String {
+        let name = state.keyName(of: action)
+        guard let key = state.settings.keys.keys(of: action).first else { return name }
+        // Do not show Enter as an action's key, because in a menu it runs the focused line.
+        if key == .enter { return "" }
+        // Add the panel's name, because the key of a tab alone does not say which panel it opens.
+        let isTab = PanelID(rawValue: action.name) != nil
+        return isTab ? "\(name) \(action.name)" : name
+    }
+
+    func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
+        let keys = actions.map { Self.keyLabel(of: $0, state) }
         let width = keys.map(TextWidth.of).max() ?? 0
         let lines = actions.enumerated().map { place, action in
             let reason = state.refusal(of: action)

@@ -38,12 +38,17 @@ struct ColumnMenu: ConsoleDialog {
         default: next.cursor = key.move(cursor, inMenuOf: order.count) ?? cursor
         }
         if next.order != order || next.shown != shown {
-            let chosenColumns = next.order.filter(next.shown.contains)
-            state.preferences.columns[state.panel.name] = chosenColumns.map { columns[$0].id }
-            state.list.firstColumn = 0
+            next.saveChoice(of: columns, in: &state)
         }
         state.dialog = next
         return []
+    }
+
+    /// Stores the shown columns in the preferences, and scrolls the list back to its first column.
+    private func saveChoice(of columns: [Column<ObjectRow>], in state: inout ConsoleState) {
+        let chosenColumns = order.filter(shown.contains)
+        state.preferences.columns[state.panel.name] = chosenColumns.map { columns[$0].id }
+        state.list.firstColumn = 0
     }
 
     private mutating func moveColumn(by step: Int) {
@@ -55,11 +60,12 @@ struct ColumnMenu: ConsoleDialog {
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
         guard let columns = state.panel.listing?.columns else { return }
         let columnsOnScreen = Set(state.tableLayout.places.map(\.index))
+        let titleWidth = 16
         let lines = order.enumerated().map { place, index -> DialogLine in
             let title = columns[index].wholeTitle
             let isShown = shown.contains(index)
             let isOnScreen = columnsOnScreen.contains(index)
-            let text = isShown && !isOnScreen ? TextWidth.padRight(title, 16) + " no room" : title
+            let text = isShown && !isOnScreen ? TextWidth.padRight(title, titleWidth) + " no room" : title
             return .choice(DialogLine.check(isShown), text, isFocused: place == cursor, isGrey: !isOnScreen)
         }
         canvas.putDialog("Columns", lines)

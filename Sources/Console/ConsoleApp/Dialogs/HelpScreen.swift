@@ -15,6 +15,11 @@ struct HelpScreen: ConsoleDialog {
     private typealias Item = (keys: String, text: String, isBarred: Bool, name: String)
     private typealias Section = (title: String, items: [Item])
 
+    /// The box has a border and a blank column on each side.
+    private static let borderColumns = 4
+    private static let maxInnerWidth = 100
+    private static let maxKeyWidth = 16
+
     /// The index of the first visible line.
     var top = 0
     /// What is searched for; nil before `/`.
@@ -59,8 +64,9 @@ struct HelpScreen: ConsoleDialog {
         let size = canvas.size
         let lines = Self.lines(for: state, width: size.columns, matching: search?.text ?? "").dropFirst(top)
         let (innerWidth, keyWidth) = Self.widths(size.columns)
-        let area = Rect(
-            column: (size.columns - innerWidth - 4) / 2, row: 1, columns: innerWidth + 4, rows: size.rows - 2)
+        let boxWidth = innerWidth + Self.borderColumns
+        // The box leaves the header and the footer free.
+        let area = Rect(column: (size.columns - boxWidth) / 2, row: 1, columns: boxWidth, rows: size.rows - 2)
         canvas.putBox("Keys: \(state.keyScope.title)", in: area, hidden: lines.count - rows(in: size))
         if let search {
             canvas.put("/", .key, column: area.column + 2, row: area.row + 1, on: .dialog)
@@ -69,20 +75,25 @@ struct HelpScreen: ConsoleDialog {
         let bottomBorder = area.endRow - 1
         let firstRow = bottomBorder - rows(in: size)
         for (row, line) in zip(firstRow..<bottomBorder, lines) {
-            switch line {
-            case .head(let text): canvas.put(text, .header, column: area.column + 2, row: row, on: .dialog)
-            case .item(let keys, let text, let isBarred):
-                canvas.put(keys, .key, column: area.column + 3, row: row, width: keyWidth - 1, on: .dialog)
-                canvas.put(text, isBarred ? .dim : .dialog, column: area.column + 3 + keyWidth, row: row, on: .dialog)
-            case .empty: break
-            }
+            Self.drawLine(line, column: area.column + 2, row: row, keyWidth: keyWidth, &canvas)
+        }
+    }
+
+    /// Draws a heading at `column`, or an entry that is indented by one more.
+    private static func drawLine(_ line: Line, column: Int, row: Int, keyWidth: Int, _ canvas: inout Canvas) {
+        switch line {
+        case .head(let text): canvas.put(text, .header, column: column, row: row, on: .dialog)
+        case .item(let keys, let text, let isBarred):
+            canvas.put(keys, .key, column: column + 1, row: row, width: keyWidth - 1, on: .dialog)
+            canvas.put(text, isBarred ? .dim : .dialog, column: column + 1 + keyWidth, row: row, on: .dialog)
+        case .empty: break
         }
     }
 
     /// The inner width of the help box and the width of its key column, for a screen that is `columns` wide.
     private static func widths(_ columns: Int) -> (inside: Int, keys: Int) {
-        let inside = min(100, columns - 4)
-        return (inside, min(16, inside / 3))
+        let inside = min(maxInnerWidth, columns - borderColumns)
+        return (inside, min(maxKeyWidth, inside / 3))
     }
 
     /// The lines of the help for the current place, wrapped to the width of the screen. A search keeps the entries that
@@ -92,21 +103,27 @@ struct HelpScreen: ConsoleDialog {
         let words = search.lowercased().split(separator: " ")
         var lines: [Line] = []
         for section in sections(state) + (words.isEmpty ? [] : otherPanels(state)) {
-            let items = section.items.filter { item in
-                let text = "\(item.keys) \(item.text) \(item.name)".lowercased()
-                return words.allSatisfy { text.contains($0) }
-            }
+            let items = section.items.filter { matches($0, words: words) }
             if items.isEmpty { continue }
             lines += (lines.isEmpty ? [] : [.empty]) + [.head(section.title)]
-            for item in items {
-                lines += TextWidth.wrap(item.text, inside - keyWidth - 1).enumerated().map {
-                    .item(keys: $0.offset == 0 ? item.keys : "", text: $0.element, isBarred: item.isBarred)
-                }
-            }
+            lines += items.flatMap { wrappedLines(of: $0, textWidth: inside - keyWidth - 1) }
         }
         guard lines.isEmpty else { return lines }
         let hint = Spelling.didYouMean(search, among: Action.all.map(\.name))
         return [.head("Nothing found.")] + (hint.map { [.head($0)] } ?? [])
+    }
+
+    /// Whether an entry contains all the words of a search, which are in lower case.
+    private static func matches(_ item: Item, words: [Substring]) -> Bool {
+        let text = "\(item.keys) \(item.text) \(item.name)".lowercased()
+        return words.allSatisfy { text.contains($0) }
+    }
+
+    /// The lines of an entry. Only the first one shows the keys.
+    private static func wrappedLines(of item: Item, textWidth: Int) -> [Line] {
+        TextWidth.wrap(item.text, textWidth).enumerated().map {
+            .item(keys: $0.offset == 0 ? item.keys : "", text: $0.element, isBarred: item.isBarred)
+        }
     }
 
     private static func item(_ action: Action, _ state: ConsoleState, refusal: String? = nil) -> Item {

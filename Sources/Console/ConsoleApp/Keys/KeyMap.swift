@@ -40,15 +40,7 @@ package struct KeyMap: Sendable {
     ///
     /// - Throws: ``KeyFileErrors`` with all errors in the file.
     package static func load(path: String?, environment: [String: String]) throws(KeyFileErrors) -> KeyMap {
-        let file: URL
-        if let path {
-            file = URL(filePath: path)
-        } else {
-            guard let defaultFile = YAMLFile.folder(environment)?.appending(path: "keys.yaml"),
-                FileManager.default.fileExists(atPath: defaultFile.path(percentEncoded: false))
-            else { return standard }
-            file = defaultFile
-        }
+        guard let file = path.map({ URL(filePath: $0) }) ?? existingDefaultFile(environment) else { return standard }
         let text: String
         do throws(FileError) {
             text = try YAMLFile.text(of: file)
@@ -56,6 +48,11 @@ package struct KeyMap: Sendable {
             throw KeyFileErrors(errors: [error])
         }
         return try KeyFile.parse(text, file: file.path(percentEncoded: false))
+    }
+
+    private static func existingDefaultFile(_ environment: [String: String]) -> URL? {
+        guard let file = YAMLFile.folder(environment)?.appending(path: "keys.yaml") else { return nil }
+        return FileManager.default.fileExists(atPath: file.path(percentEncoded: false)) ? file : nil
     }
 }
 

@@ -6,7 +6,8 @@ import WarrenMonitor
 import WarrenPanelKit
 import WarrenTerminal
 
-/// Something that happened to the console.
+/// An input to ``ConsoleState/update(_:at:)``: something the user did, new data from the broker, the result of an
+/// ``Effect``, or a tick of the clock.
 indirect enum ConsoleEvent: Sendable {
     /// A key was pressed.
     case key(Key)
@@ -40,6 +41,7 @@ indirect enum ConsoleEvent: Sendable {
     /// Time has passed.
     case tick
 
+    /// Whether the event is input from the user, which ends an idle period.
     var isOfUser: Bool {
         switch self {
         case .key, .paste, .mouse, .edited: true

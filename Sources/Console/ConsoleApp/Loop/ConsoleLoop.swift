@@ -48,19 +48,24 @@ final class ConsoleLoop {
             // new ones.
             let awaitsPage = exchange(&visibleBroker.session.awaitsPage, with: false)
             if !awaitsPage { draw() }
-            let activeBrokers = [visibleBroker] + hiddenBrokers.filter(\.state.hasWork)
-            let timeToNextTick = activeBrokers.map { $0.state.nextTick - $0.session.client.now }.min() ?? .zero
-            let events = screen.events(timeout: awaitsPage ? Self.pageWait : max(.zero, timeToNextTick))
+            let events = screen.events(timeout: awaitsPage ? Self.pageWait : timeToNextTick)
             for event in events where !visibleBroker.state.isPastedYes(event, among: events) {
                 if let end = visibleBroker.session.handle(event, &visibleBroker.state) {
                     finish()
                     return end
                 }
-                followSwitch()
+                switchContextIfRequested()
             }
             receiveAnswers()
             for broker in [visibleBroker] + hiddenBrokers { broker.update(.tick) }
         }
+    }
+
+    /// How long the loop may wait before the visible broker, or a hidden one with running work, needs a tick.
+    private var timeToNextTick: Duration {
+        let activeBrokers = [visibleBroker] + hiddenBrokers.filter(\.state.hasWork)
+        let waits = activeBrokers.map { $0.state.nextTick - $0.session.client.now }
+        return max(.zero, waits.min() ?? .zero)
     }
 
     private func draw() {
@@ -73,19 +78,23 @@ final class ConsoleLoop {
         for broker in [visibleBroker] + hiddenBrokers {
             for event in broker.session.mailbox.drain() {
                 broker.update(event)
-                if case .performed(let mutation, .success(let result)) = event {
-                    unseenResults? += result.atRisk.map {
-                        "\(mutation.words.verb) \(mutation.words.title): \($0.clause)"
-                    }
-                }
+                collectUnseenWarnings(of: event)
                 if broker !== visibleBroker { visibleBroker.state.tell(event, on: broker.state.contextName) }
-                followSwitch()
+                switchContextIfRequested()
             }
         }
     }
 
+    /// Once the user has quit, keeps a finished change's warnings about messages at risk, to print them afterwards.
+    private func collectUnseenWarnings(of event: ConsoleEvent) {
+        guard case .performed(let mutation, .success(let result)) = event else { return }
+        unseenResults? += result.atRisk.map {
+            "\(mutation.words.verb) \(mutation.words.title): \($0.clause)"
+        }
+    }
+
     /// Switches to another context if the visible state has requested that.
-    private func followSwitch() {
+    private func switchContextIfRequested() {
         guard let name = visibleBroker.session.wantedContext.take() else { return }
         let newBroker = visibleBroker.session.reached.take().flatMap { $0.settings.context?.name == name ? $0 : nil }
         let hiddenBroker = hiddenBrokers.first { $0.state.contextName == name }
@@ -105,6 +114,12 @@ final class ConsoleLoop {
         unseenResults = []
         visibleBroker.state.opening = nil
         for broker in brokers { broker.session.stop(&broker.state) }
+        waitForRunningWork(on: brokers)
+        for broker in brokers { broker.session.save(&broker.state, isLast: true) }
+    }
+
+    /// Keeps drawing and receiving answers until no broker is busy or the time is up.
+    private func waitForRunningWork(on brokers: [OpenBroker]) {
         let hasJob = brokers.contains {
             $0.state.feed?.isQueue == true || $0.state.activities.contains { !$0.stopsOnSwitch }
         }
@@ -118,7 +133,6 @@ final class ConsoleLoop {
             }
             receiveAnswers()
         }
-        for broker in brokers { broker.session.save(&broker.state, isLast: true) }
     }
 }
 

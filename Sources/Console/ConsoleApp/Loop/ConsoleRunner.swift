@@ -114,6 +114,16 @@ struct Session {
     }
 
     mutating func update(_ state: inout ConsoleState, _ event: ConsoleEvent) {
+        updateBookkeeping(for: event)
+        let preferences = state.preferences
+        let effects = state.update(event, at: client.now)
+        if state.preferences != preferences { savedPreferences = savedPreferences ?? preferences }
+        for effect in effects { run(effect, &state) }
+        save(&state)
+    }
+
+    /// Updates what the session itself keeps track of, before the state gets the event.
+    private mutating func updateBookkeeping(for event: ConsoleEvent) {
         if case .monitor = event { awaitsPage = false }
         if case .performed = event { pendingChanges -= 1 }
         if case .performed(let mutation, .success(.moved(let tally, _))) = event, tally.isComplete,
@@ -122,11 +132,6 @@ struct Session {
             broker.onPurgeWithCopy?(mutation.target.vhost, mutation.target.name)
         }
         if case .contextOpened(_, .success(let other)) = event { reached = other }
-        let preferences = state.preferences
-        let effects = state.update(event, at: client.now)
-        if state.preferences != preferences { savedPreferences = savedPreferences ?? preferences }
-        for effect in effects { run(effect, &state) }
-        save(&state)
     }
 
     /// Writes the new events, the recording and the preferences.
@@ -154,24 +159,31 @@ struct Session {
             pendingChanges += 1
             let task = perform(mutation, shownAs: state.monitor.endpoint)
             if let job = mutation.job { jobs[job] = task }
-        case .verify(let mutation):
-            let endpoint = client.endpoint
-            let mailbox = mailbox
-            Task { mailbox.post(.verified(mutation, isDone: await mutation.isDone(at: endpoint))) }
+        case .verify(let mutation): verify(mutation)
         case .stop(let job): jobs[job]?.cancel()
         case .request(let request): request.base.send(services)
-        case .edit(let text, let isJSON):
-            guard let screen else { return }
-            let result = screen.lend { Editor.edit(text, isJSON: isJSON) }
-            // Handle the result before any other event, which would find the message browser idle.
-            update(&state, .edited(result))
-            mailbox.post(.resize(screen.size))
+        case .edit(let text, let isJSON): runEditor(on: text, isJSON: isJSON, &state)
         case .copy, .export, .save, .redraw, .suspend: terminalSession?.run(effect)
         case .openContext(let ticket, let name, let login): openContext(name, login: login, ticket)
         case .showContext(let name): wantedContext = name
         case .notify(let notice): notify(notice)
         case .quit: hasQuit = true
         }
+    }
+
+    /// Asks the broker whether a change with an unknown result was applied, and posts the answer.
+    private func verify(_ mutation: Mutation) {
+        let endpoint = client.endpoint
+        let mailbox = mailbox
+        Task { mailbox.post(.verified(mutation, isDone: await mutation.isDone(at: endpoint))) }
+    }
+
+    private mutating func runEditor(on text: [UInt8], isJSON: Bool, _ state: inout ConsoleState) {
+        guard let screen else { return }
+        let result = screen.lend { Editor.edit(text, isJSON: isJSON) }
+        // Handle the result before any other event, which would find the message browser idle.
+        update(&state, .edited(result))
+        mailbox.post(.resize(screen.size))
     }
 
     private var services: BrokerServices {

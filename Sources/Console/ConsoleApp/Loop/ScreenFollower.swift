@@ -26,18 +26,24 @@ struct ScreenFollower: Sendable {
         let detailedObject = state.isSelectionResting ? state.panel.list?.detailed(state) : nil
         let newDetail = detailedObject.flatMap { state.panel.list?.request($0, state) }
         if newDetail != detail { commands.append(.open(newDetail)) }
-        // A changed filter is sent immediately. Changed rows and charts are sent once the selection stops moving.
+        let newFocus = wantedFocus(state)
+        if newFocus != focus { commands.append(.focus(newFocus)) }
+        dialogResources = neededResources
+        detail = newDetail
+        focus = newFocus
+        return commands
+    }
+
+    /// The filter, the rows and the chart that the monitor should serve. A changed filter counts immediately, but
+    /// changed rows and charts only once the selection stops moving.
+    private func wantedFocus(_ state: ConsoleState) -> Focus {
         var newFocus = focus
         newFocus.filter = state.monitor.hasManyQueues ? queueFilter(state) : nil
         if state.past.shownTime == nil, state.isSelectionResting {
             newFocus.rows = state.monitor.counted == nil ? [] : state.queuesToRead
             newFocus.chart = state.monitor.capabilities?.keepsHistory == true ? state.openChart : nil
         }
-        if newFocus != focus { commands.append(.focus(newFocus)) }
-        dialogResources = neededResources
-        detail = newDetail
-        focus = newFocus
-        return commands
+        return newFocus
     }
 
     /// The filter of the queue list, including one that is still being typed. Nil in other panels, because they show

@@ -61,21 +61,6 @@ package struct Snapshot: Sendable {
     package func withAllPages(from endpoint: any Inspecting) async throws(EndpointError) -> Snapshot {
         var state = state
         let vhost = state.pageRequest.vhost
-        func complete<Item>(_ sample: Sample<Page<Item>>, _ read: (Int) async throws(EndpointError) -> Page<Item>)
-            async throws(EndpointError) -> Sample<Page<Item>>
-        {
-            guard sample.value?.isWhole == false else { return sample }
-            var items: [Item] = []
-            var pageNumber = 1
-            while true {
-                let page = try await read(pageNumber)
-                items += page.items
-                if page.items.isEmpty || pageNumber >= page.pageCount {
-                    return sample.map { [items] _ in Page(whole: items) }
-                }
-                pageNumber += 1
-            }
-        }
         func request(_ page: Int) -> ListRequest {
             var request = ListRequest(vhost: vhost)
             request.page = page
@@ -83,28 +68,55 @@ package struct Snapshot: Sendable {
         }
         switch state.panel {
         case .queues:
-            state.monitor.queues = try await complete(state.monitor.queues) { page throws(EndpointError) in
+            state.monitor.queues = try await Self.completed(state.monitor.queues) { page throws(EndpointError) in
                 // Sort by name, because that order is stable from one page to the next.
                 var request = QueuePageRequest(pageSize: EndpointCapabilities.largestPage, sort: .name, vhost: vhost)
                 request.page = page
                 return try await endpoint.queues(request)
             }
         case .exchanges:
-            state.monitor.exchanges = try await complete(state.monitor.exchanges) { page throws(EndpointError) in
+            state.monitor.exchanges = try await Self.completed(state.monitor.exchanges) { page throws(EndpointError) in
                 try await endpoint.exchanges(request(page))
             }
         case .connections:
-            state.monitor.connections = try await complete(state.monitor.connections) { page throws(EndpointError) in
+            state.monitor.connections = try await Self.completed(state.monitor.connections) {
+                page throws(EndpointError) in
                 try await endpoint.connections(request(page))
             }
         case .channels:
-            state.monitor.channels = try await complete(state.monitor.channels) { page throws(EndpointError) in
+            state.monitor.channels = try await Self.completed(state.monitor.channels) { page throws(EndpointError) in
                 try await endpoint.channels(request(page))
             }
         default: break
         }
         state.updateList(of: state.panel)
         return Snapshot(state: state, text: text)
+    }
+
+    /// The sample with all its pages, which `read` fetches by number. A sample that is whole or has no value is kept.
+    private static func completed<Item>(
+        _ sample: Sample<Page<Item>>, _ read: (Int) async throws(EndpointError) -> Page<Item>
+    )
+        async throws(EndpointError) -> Sample<Page<Item>>
+    {
+        guard sample.value?.isWhole == false else { return sample }
+        var items: [Item] = []
+        var pageNumber = 1
+        while true {
+            let page = try await read(pageNumber)
+            items += page.items
+            if page.items.isEmpty || pageNumber >= page.pageCount {
+                return sample.map { [items] _ in Page(whole: items) }
+            }
+            pageNumber += 1
+        }
+    }
+
+    /// Whether the diagnosis is far enough to print. Examining every suspicious object takes long on a large broker, so
+    /// after a third of the timeout a partial diagnosis is enough; the output says how many objects were not examined.
+    private static func hasDiagnosis(_ state: MonitorState, after elapsed: Duration, timeout: Duration) -> Bool {
+        if state.problems.hasLooked { return true }
+        return elapsed >= timeout / 3 && !state.problems.notChecked.contains(.notRead)
     }
 
     /// Reads the first endpoint that answers, and draws a panel at a size. If `diagnoses` is false, the header counts
@@ -141,11 +153,7 @@ package struct Snapshot: Sendable {
             case .unreachable(let error), .refused(let error): throw error
             case .connecting, .live, .stale: break
             }
-            // Diagnosing every suspicious object takes a long time on a large broker. After a third of the timeout,
-            // accept a partial diagnosis; the output says how many objects were not examined.
-            let hasWaitedEnough = client.now - start >= timeout / 3
-            let acceptsPartialVerdict = hasWaitedEnough && !state.problems.notChecked.contains(.notRead)
-            let hasVerdict = !diagnoses || state.problems.hasLooked || acceptsPartialVerdict
+            let hasVerdict = !diagnoses || hasDiagnosis(state, after: client.now - start, timeout: timeout)
             if state.isComplete(for: visible), hasVerdict {
                 let snapshot = Snapshot(of: state, settings: settings, size: size, panel: panel)
                 if let error = panel.type.refusal(snapshot.state) { throw error }

@@ -24,41 +24,52 @@ extension Tour.Step {
 
     /// What the user does next: "press 2".
     func nextMove(_ state: ConsoleState) -> String {
-        func press(_ action: Action) -> String { "press \(state.keyName(of: action))" }
         let hasMarks = state.feed?.log.marks.isEmpty == false
         let browserAction: Action = hasMarks ? .moveMessages : .markMessages
         let action = isBrowsing(state) ? browserAction : self.action
         if let dialog = state.dialog {
             // Guide the user through the dialog only if it belongs to this step's action and object. Otherwise the tour
             // could lead them to confirm the wrong change.
-            let isDialogOfStep = state.lastAction == action && isAimed(state)
+            let isDialogOfStep = state.lastAction == action && isAimedAtTarget(state)
             return isDialogOfStep ? move(in: dialog) : "press esc"
         }
         // Return to live data, and leave any messages that this step does not need.
-        if state.past.shownTime != nil || state.monitor.isPaused { return press(.pause) }
-        if state.panel == .messages, state.feed?.isActive == true, !isBrowsing(state) { return press(.back) }
-        // Wait for work that is already in progress.
-        if isBrowsing(state), state.feed?.hold?.isReading != false { return "wait" }
-        if state.status?.outcome == .pending || state[QueuesPanel.self].move != nil { return "wait" }
-        if state.feed?.isActive == true, state.feed?.sendBack != nil { return "wait" }
+        if state.past.shownTime != nil || state.monitor.isPaused { return press(.pause, state) }
+        if state.panel == .messages, state.feed?.isActive == true, !isBrowsing(state) { return press(.back, state) }
+        if isBusy(state) { return "wait" }
         if self == .restart, state.monitor.deadNode == nil { return "watch it catch up" }
         if state.tour?.awaitsEffect(of: action, at: state.now) == true { return "wait" }
         // Messages that the message browser holds can be neither moved nor purged, so stop the browser first.
         if let feed = state.feed, feed.isActive, feed.isQueue, state.panel != .messages,
             isTarget(.queue(feed.order.target), state)
         {
-            return press(.stopMove)
+            return press(.stopMove, state)
         }
-        if isAimed(state), state.refusal(of: action) == nil { return press(action) }
+        if isAimedAtTarget(state), state.refusal(of: action) == nil { return press(action, state) }
+        return moveTowardsTarget(state)
+    }
 
-        // Lead the user to the step's object: open its panel, select its row, or remove whatever hides that row.
-        if state.keyScope != .panel(panel) { return press(.show(panel)) }
+    private func press(_ action: Action, _ state: ConsoleState) -> String { "press \(state.keyName(of: action))" }
+
+    /// Whether the user has to wait for messages that are being read, or for a change that is in progress.
+    private func isBusy(_ state: ConsoleState) -> Bool {
+        if isBrowsing(state) {
+            guard let hold = state.feed?.hold, !hold.isReading else { return true }
+        }
+        if state.status?.outcome == .pending || state[QueuesPanel.self].move != nil { return true }
+        guard let feed = state.feed else { return false }
+        return feed.isActive && feed.sendBack != nil
+    }
+
+    /// Leads the user to the step's object: opens its panel, selects its row, or removes whatever hides that row.
+    private func moveTowardsTarget(_ state: ConsoleState) -> String {
+        if state.keyScope != .panel(panel) { return press(.show(panel), state) }
         let list = state.list
         if let row = row(state), !state.actsOnMarks {
-            return row == list.cursor ? "wait" : press(row > list.cursor ? .down : .up)
+            return row == list.cursor ? "wait" : press(row > list.cursor ? .down : .up, state)
         }
-        if state.actsOnMarks || !list.filter.isEmpty || list.problemsOnly { return press(.back) }
-        return state.pageRequest.vhost == nil ? "wait" : press(.allVhosts)
+        if state.actsOnMarks || !list.filter.isEmpty || list.problemsOnly { return press(.back, state) }
+        return state.pageRequest.vhost == nil ? "wait" : press(.allVhosts, state)
     }
 
     private var action: Action {
@@ -83,7 +94,7 @@ extension Tour.Step {
     }
 
     /// Whether this step's action would apply to the step's object if the user ran it now.
-    private func isAimed(_ state: ConsoleState) -> Bool {
+    private func isAimedAtTarget(_ state: ConsoleState) -> Bool {
         if self == .crash { return true }
         if self == .restart, state.panel == .failover { return true }
         if isBrowsing(state) { return true }

@@ -61,7 +61,8 @@ struct Tour: Sendable {
 
     /// Whether an action has made a change that may not show on the screen yet.
     func awaitsEffect(of action: Action, at now: Duration) -> Bool {
-        lastChange.map { $0.action == action && now - $0.at < Self.effectTime } ?? false
+        guard let lastChange else { return false }
+        return lastChange.action == action && now - lastChange.at < Self.effectTime
     }
 
     /// The row to select for the current step. It is returned only once, when the open list first contains the step's
@@ -75,13 +76,22 @@ struct Tour: Sendable {
     /// Marks the steps as done whose goal shows in the broker's state.
     mutating func observe(_ state: ConsoleState) {
         let monitor = state.liveMonitor
+        observeNodes(monitor)
+        if let page = monitor.queues.value { observeQueues(page, state) }
+    }
+
+    /// Updates the steps that crash and restart a node.
+    private mutating func observeNodes(_ monitor: MonitorState) {
         if monitor.deadNode != nil {
             done.insert(.crash)
             done.remove(.restart)
         } else if done.contains(.crash), monitor.hasAllNodes {
             done.insert(.restart)
         }
-        guard let page = monitor.queues.value else { return }
+    }
+
+    /// Updates the steps that free the stuck queue and send the dead letters back.
+    private mutating func observeQueues(_ page: Page<QueueInfo>, _ state: ConsoleState) {
         func queue(_ id: QueueID) -> QueueInfo? { page.items.first { $0.id == id } }
         let ackCount = queue(Self.stuck)?.messageStats?.ack?.value ?? 0
         if ackCount > 0 { done.insert(.free) }

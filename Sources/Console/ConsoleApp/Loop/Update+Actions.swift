@@ -80,22 +80,24 @@ extension ConsoleState {
     /// Sends a change that the user has confirmed.
     mutating func send(_ mutation: Mutation) -> [Effect] {
         closeDialog()
-        // Check again before sending: the lock may have closed, or nodes may have gone, while the dialog was open.
-        if !mutation.onlyReads, let refusal = writeGuard.refusal(at: now) ?? lastAction.flatMap(majorityRefusal) {
-            status = .note("\(mutation.words.verb): \(refusal)")
-            return []
-        }
-        if unknownResults.contains(where: { $0.mutation == mutation }) {
-            status = .note(
-                "\(mutation.words.verb): the same change was already sent, and its result is unknown")
-            return []
-        }
-        if let refusal = mutation.refusal(self) {
+        if let refusal = refusalToSend(mutation) {
             status = .note(refusal)
             return []
         }
         status = .pending(mutation)
         return apply(mutation.willStart(self)) + [.perform(mutation)]
+    }
+
+    /// Why a confirmed change must not be sent after all. The lock may have closed, or nodes may have gone, while the
+    /// dialog was open.
+    private func refusalToSend(_ mutation: Mutation) -> String? {
+        if !mutation.onlyReads, let refusal = writeGuard.refusal(at: now) ?? lastAction.flatMap(majorityRefusal) {
+            return "\(mutation.words.verb): \(refusal)"
+        }
+        if unknownResults.contains(where: { $0.mutation == mutation }) {
+            return "\(mutation.words.verb): the same change was already sent, and its result is unknown"
+        }
+        return mutation.refusal(self)
     }
 
     mutating func nextInterval() -> Effect {

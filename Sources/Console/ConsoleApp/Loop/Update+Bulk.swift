@@ -116,20 +116,8 @@ extension BulkDialog: ConsoleDialog {
     }
 
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
-        let width = canvas.dialogWidth
-        var lines = phrases(at: state.now).flatMap { DialogLine.wrap($0.text, $0.role, width) }
-        let objectLines = objects.flatMap { DialogLine.wrap($0, .dim, width) }
-        lines += objectLines
-        if let typingReason {
-            // The instruction to type the number goes near the top, where a long plan or a long list of objects cannot
-            // push it off the screen.
-            let sentenceLineCount = lines.count - objectLines.count
-            let insertionIndex = sentenceLineCount > Self.maxLinesAboveRequest ? 0 : sentenceLineCount
-            let text = "\(typingReason): type \(mutations.count), the number of queues, to confirm."
-            lines.insert(
-                contentsOf: DialogLine.wrap(text, .warning, width, limit: 3), at: insertionIndex)
-            lines += [.empty, .field("number", field, isFocused: focus == .field)]
-        }
+        var lines = descriptionLines(at: state.now, width: canvas.dialogWidth)
+        if typingReason != nil { lines += [.empty, .field("number", field, isFocused: focus == .field)] }
         if alternative != nil {
             lines += [.empty, .choice(DialogLine.check(keepsCopies), QueueCopy.label, isFocused: focus == .option)]
         }
@@ -138,5 +126,17 @@ extension BulkDialog: ConsoleDialog {
             (button, isFocused: focus == .confirm, isEnabled: canConfirm),
         ])
         canvas.putDialog(title, lines + [.empty, buttons], badge: state.contextBadge, page: state.dialogPage)
+    }
+
+    /// What the changes do, the request to type their number if that is required, and the affected objects.
+    private func descriptionLines(at now: Duration, width: Int) -> [DialogLine] {
+        let sentenceLines = phrases(at: now).flatMap { DialogLine.wrap($0.text, $0.role, width) }
+        let objectLines = objects.flatMap { DialogLine.wrap($0, .dim, width) }
+        guard let typingReason else { return sentenceLines + objectLines }
+        let text = "\(typingReason): type \(mutations.count), the number of queues, to confirm."
+        let requestLines = DialogLine.wrap(text, .warning, width, limit: 3)
+        // The request goes near the top, where a long plan or a long list of objects cannot push it off the screen.
+        if sentenceLines.count > Self.maxLinesAboveRequest { return requestLines + sentenceLines + objectLines }
+        return sentenceLines + requestLines + objectLines
     }
 }

@@ -18,23 +18,7 @@ extension ConsoleState {
     package func timeAxis(_ span: ChartSpan, about subject: String?) -> TimeAxis {
         let end = monitor.wallClock + viewedAt / .seconds(1)
         let clock = clock
-        // Problems that predate the console get no mark, because their real start is unknown.
-        let preexistingTitles = Set(verdict.alarms.flatMap(\.problems).filter { !$0.isBeginKnown }.map(\.title))
-        let events = eventHistory.events.filter { event in
-            let isInSpan = end - event.time < span.length / .seconds(1) && event.time <= end
-            guard isInSpan, event.kind != .console, event.level != .good else { return false }
-            if event.kind == .problem, preexistingTitles.contains(event.subject) { return false }
-            return subject == nil || event.subject == subject || [.node, .alarm].contains(event.kind)
-        }
-        let marks = events.map { event -> TimeAxis.Mark in
-            let severity: Problem.Severity =
-                switch event.level {
-                case .critical: .critical
-                case .warning: .warning
-                default: .info
-                }
-            return (.seconds(end - event.time), severity == .info ? "•" : severity.sign, severity.role)
-        }
+        let marks = eventsToMark(in: span, endingAt: end, about: subject).map { Self.mark(for: $0, axisEnd: end) }
         let isLive = !showsPast
         return TimeAxis(span: span, marks: marks) { age in
             if age == .zero, isLive { return "now" }
@@ -42,6 +26,28 @@ extension ConsoleState {
             let length = span == .minute ? 8 : 5
             return String(clock.time(end - age / .seconds(1)).prefix(length))
         }
+    }
+
+    /// The events that get a mark on a time axis. `end` is in seconds since 1970.
+    private func eventsToMark(in span: ChartSpan, endingAt end: Double, about subject: String?) -> [LoggedEvent] {
+        // Problems that predate the console get no mark, because their real start is unknown.
+        let preexistingTitles = Set(verdict.alarms.flatMap(\.problems).filter { !$0.isBeginKnown }.map(\.title))
+        return eventHistory.events.filter { event in
+            let isInSpan = end - event.time < span.length / .seconds(1) && event.time <= end
+            guard isInSpan, event.kind != .console, event.level != .good else { return false }
+            if event.kind == .problem, preexistingTitles.contains(event.subject) { return false }
+            return subject == nil || event.subject == subject || [.node, .alarm].contains(event.kind)
+        }
+    }
+
+    private static func mark(for event: LoggedEvent, axisEnd end: Double) -> TimeAxis.Mark {
+        let severity: Problem.Severity =
+            switch event.level {
+            case .critical: .critical
+            case .warning: .warning
+            default: .info
+            }
+        return (.seconds(end - event.time), severity == .info ? "•" : severity.sign, severity.role)
     }
 
     /// Stores a new state of the monitor. If the user is viewing an earlier state, the screen keeps showing that
@@ -66,7 +72,7 @@ extension ConsoleState {
             status = .note(step < 0 ? "No older data" : noLaterData)
             return
         }
-        stand(at: state)
+        stopAndShow(state)
     }
 
     /// Shows the state at `time`, in seconds since 1970. With `orLater`, shows the first state at or after that time.
@@ -85,7 +91,7 @@ extension ConsoleState {
             return false
         }
         let laterIndex = orLater ? past.moments.firstIndex { $0.state.time >= targetTime } : nil
-        stand(at: past.show(laterIndex ?? past.place(at: targetTime), from: monitor))
+        stopAndShow(past.show(laterIndex ?? past.place(at: targetTime), from: monitor))
         return true
     }
 
@@ -100,7 +106,7 @@ extension ConsoleState {
     }
 
     /// Shows a state, pauses a replay there, and tells the user which keys move through time.
-    private mutating func stand(at state: MonitorState) {
+    private mutating func stopAndShow(_ state: MonitorState) {
         playback = playback.map { Playback(position: state.time, speed: $0.speed, isPlaying: false) }
         let keys = "Press \(keyName(of: .past)) for earlier, \(keyName(of: .future)) for later; \(keyName(of: .pause))"
         status = .note(
@@ -117,7 +123,7 @@ extension ConsoleState {
     /// Returns to the present. The result is whether an earlier state was on the screen.
     mutating func leavePast() -> Bool {
         guard let state = past.leave() else { return false }
-        stand(at: state)
+        stopAndShow(state)
         return true
     }
 }

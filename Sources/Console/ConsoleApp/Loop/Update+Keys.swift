@@ -10,13 +10,20 @@ extension ConsoleState {
         if let welcome = settings.welcome.take(), status == welcome.status(self) { status = nil }
         if let opening { return press(key, while: opening) }
         let action = action(for: key)
-        guard !isTooSmall else {
-            // The screen shows no panel, so only quit, suspend and redraw work.
-            if action == .quit, lossOnQuit == nil { return [.quit] }
-            guard let action, action == .suspend || action == .redraw else { return [] }
-            return perform(action)
-        }
+        if isTooSmall { return performOnTooSmallScreen(action) }
         guard let dialog else { return action.map { perform($0) } ?? [] }
+        return press(key, in: dialog, boundTo: action)
+    }
+
+    /// A screen that is too small shows no panel, so only quit, suspend and redraw work.
+    private mutating func performOnTooSmallScreen(_ action: Action?) -> [Effect] {
+        if action == .quit, lossOnQuit == nil { return [.quit] }
+        guard let action, action == .suspend || action == .redraw else { return [] }
+        return perform(action)
+    }
+
+    /// Handles a key while a dialog is open. `action` is what the key would do without the dialog.
+    private mutating func press(_ key: Key, in dialog: any Dialog, boundTo action: Action?) -> [Effect] {
         let hasPages = dialog is ConfirmDialog || dialog is BulkDialog || dialog is Form
         if hasPages, key == .pageDown || key == .pageUp {
             dialogPage += key == .pageDown ? 1 : -1

@@ -25,10 +25,15 @@ extension ConsoleState {
             return tab.map { perform($0.action) } ?? []
         }
         if let effects = click(column: column, row: row - chrome.panel.row, in: panel.type) { return effects }
-        guard keyScope.isList else { return [] }
+        return keyScope.isList ? clickList(column: column, row: row - chrome.panel.row) : []
+    }
+
+    /// Sorts by a clicked header, selects a clicked row, or opens it if it was selected. `row` counts from the panel's
+    /// top.
+    private mutating func clickList(column: Int, row: Int) -> [Effect] {
         let layout = listLayout
         // Line 0 holds the column headers.
-        let line = row - chrome.panel.row - layout.table.row
+        let line = row - layout.table.row
         if line == 0 {
             guard let clickedColumn = tableLayout.index(at: column - layout.table.column) else { return [] }
             return sort(byColumn: clickedColumn)

@@ -54,17 +54,8 @@ extension ConsoleState {
         case .stop(let job): return [.stop(job)]
         case .show(let panel): return show(panel)
         case .open(let ref): return open(ref)
-        case .enter(let panel, let ref):
-            self[panel].opened = nil
-            let effects = show(panel, by: .intoObject)
-            guard let ref else { return effects }
-            let isListed = list.select(ref)
-            return isListed ? effects : effects + open(ref)
-        case .reveal(let ref):
-            self[ref.panel].opened = nil
-            self[ref.panel].filter = ""
-            defer { list.select(ref) }
-            return show(ref.panel)
+        case .enter(let panel, let ref): return enter(panel, at: ref)
+        case .reveal(let ref): return reveal(ref)
         case .travel(let time, let panel): return travel(to: time, orLater: true) ? show(panel) : []
         case .perform(let action): return perform(action)
         case .pickVhost(let vhost): return pick(vhost: vhost)
@@ -72,24 +63,47 @@ extension ConsoleState {
         case .switchContext(let name, let login): return switchContext(to: name, login: login)
         case .reload(let panel?): updateList(of: panel)
         case .reload(nil): updateRows()
-        case .reset(let panel):
-            self[panel] = ObjectList(panel, type: panel.list)
-            self[panel].order = nil
-            updateRows()
+        case .reset(let panel): resetList(of: panel)
         case .await(let ref, let panel): self[panel].awaited = ref
         case .selectionMoved: selectedAt = now
         case .monitor(let command): return [.monitor(command)]
         case .request(let request): return [.request(AnyRequest(base: request))]
         case .copy(let text): return [.copy(text)]
         case .edit(let text, let isJSON): return [.edit(text, isJSON: isJSON)]
-        case .mute(let change):
-            var mutesByBroker = preferences.mutes ?? [:]
-            change(&mutesByBroker[brokerName, default: Mutes()])
-            preferences.mutes = mutesByBroker
-            updateRows()
+        case .mute(let change): changeMutes(change)
         case .addContext(let label): know(settings.contexts + [label])
         }
         return []
+    }
+
+    /// Shows a panel's list and selects an object's row, or opens the object if it has no row.
+    private mutating func enter(_ panel: PanelID, at ref: ObjectRef?) -> [Effect] {
+        self[panel].opened = nil
+        let effects = show(panel, by: .intoObject)
+        guard let ref else { return effects }
+        let isListed = list.select(ref)
+        return isListed ? effects : effects + open(ref)
+    }
+
+    /// Shows an object's list without its filter, and selects the object.
+    private mutating func reveal(_ ref: ObjectRef) -> [Effect] {
+        self[ref.panel].opened = nil
+        self[ref.panel].filter = ""
+        defer { list.select(ref) }
+        return show(ref.panel)
+    }
+
+    private mutating func resetList(of panel: PanelID) {
+        self[panel] = ObjectList(panel, type: panel.list)
+        self[panel].order = nil
+        updateRows()
+    }
+
+    private mutating func changeMutes(_ change: (inout Mutes) -> Void) {
+        var mutesByBroker = preferences.mutes ?? [:]
+        change(&mutesByBroker[brokerName, default: Mutes()])
+        preferences.mutes = mutesByBroker
+        updateRows()
     }
 
     /// Replaces the list of contexts after a context was added.

@@ -33,6 +33,13 @@ extension ConsoleState {
         stopBulk(afterPause: pause)
         play(for: pause)
         if event.isOfUser { inputAt = self.now }
+        var effects = handle(event)
+        effects += finishEvent()
+        effects += advanceTour()
+        return effects
+    }
+
+    private mutating func handle(_ event: ConsoleEvent) -> [Effect] {
         var effects: [Effect] = []
         switch event {
         case .key(let key): effects += press(key)
@@ -46,12 +53,12 @@ extension ConsoleState {
             if isTooSmall, dialog is ConfirmDialog { closeDialog() }
         case .monitor(let monitor):
             receive(monitor)
-        case .reread(let ticket, let result): effects += reread(ticket, result)
+        case .reread(let ticket, let result): effects += receiveBlastRadius(ticket, result)
         case .contextOpened(let ticket, .success): effects += opened(ticket, failure: nil)
         case .contextOpened(let ticket, .failure(let error)): effects += opened(ticket, failure: error)
         case .performed(let mutation, let result):
             if mutation.kind == .purge, case .success = result { effects.append(.monitor(.purged(mutation.target))) }
-            effects += performed(mutation, result)
+            effects += finishChange(mutation, result)
         case .verified(let mutation, let isDone): effects += verified(mutation, isDone: isDone)
         case .news(let news): effects += apply(news)
         case .interrupted(let moves): status = .interrupted(moves)
@@ -59,17 +66,18 @@ extension ConsoleState {
         case .done(let text): status = .note(text)
         case .tick: break
         }
-        effects += settle()
-        if var tour {
-            tour.observe(self)
-            let row = tour.rowToSelect(self)
-            self.tour = tour
-            if let row {
-                list.select(row: row)
-                effects += settle()
-            }
-        }
         return effects
+    }
+
+    /// Marks the tour's finished steps, and selects the row that its current step is about.
+    private mutating func advanceTour() -> [Effect] {
+        guard var tour else { return [] }
+        tour.observe(self)
+        let row = tour.rowToSelect(self)
+        self.tour = tour
+        guard let row else { return [] }
+        list.select(row: row)
+        return finishEvent()
     }
 
     /// The next time at which the screen changes without an event. The runner sends a tick no later than that.
@@ -96,7 +104,8 @@ extension ConsoleState {
         if [.messages, .contexts, .events].contains(panel) { return false }
         guard monitor.cluster.nodes.allSatisfy(\.isServing), !hasWork else { return false }
         let isUnlockRunningOut = writeGuard.lock.openFor(at: now) != nil
-        return !isUnlockRunningOut && bell?.hasWaiting != true
+        let hasUnreportedProblems = bell?.hasWaiting ?? false
+        return !isUnlockRunningOut && !hasUnreportedProblems
     }
 
     /// Whether background work is running or a change's unknown result is being checked. Used even while another broker
@@ -139,7 +148,7 @@ extension ConsoleState {
     package var isSelectionResting: Bool { list.opened != nil || now - selectedAt >= Self.restTime }
 
     /// Updates the derived state and collects the due effects. It runs after every event.
-    private mutating func settle() -> [Effect] {
+    private mutating func finishEvent() -> [Effect] {
         panelSize = panelArea(on: size).size
         list.settleWindow(height: listLayout.rowCount)
         let state = self
@@ -147,19 +156,24 @@ extension ConsoleState {
         for panel in PanelID.inBackground { effects += afterEvent(in: panel) }
         effects += ringBell()
         effects += checkUnknownResults() + settlePreview() + settleBulkDialog()
-        if var confirmation = dialog as? ConfirmDialog {
-            let ticket = nextTicket()
-            if confirmation.wantsReading(at: now, as: ticket) {
-                dialog = confirmation
-                effects.append(.reread(ticket, confirmation.mutation))
-            }
-        }
+        effects += refreshConfirmation()
         return effects
+    }
+
+    /// Reads the object of an open confirmation again if its figures are old or an option has changed.
+    private mutating func refreshConfirmation() -> [Effect] {
+        guard var confirmation = dialog as? ConfirmDialog else { return [] }
+        let ticket = nextTicket()
+        guard confirmation.wantsReading(at: now, as: ticket) else { return [] }
+        dialog = confirmation
+        return [.reread(ticket, confirmation.mutation)]
     }
 
     // MARK: Answers
 
-    private mutating func reread(_ ticket: Ticket, _ result: Result<BlastRadius, EndpointError>) -> [Effect] {
+    /// Passes what a change would affect to the form or the dialog that asked for it.
+    private mutating func receiveBlastRadius(_ ticket: Ticket, _ result: Result<BlastRadius, EndpointError>) -> [Effect]
+    {
         let result = result.map { radius in
             var radius = radius
             radius.readAt = now
@@ -178,16 +192,13 @@ extension ConsoleState {
         return []
     }
 
-    private mutating func performed(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>) -> [Effect] {
+    private mutating func finishChange(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>)
+        -> [Effect]
+    {
         watch(mutation, after: result)
         log(mutation, result)
         if case .success(let outcome) = result { tour?.observe(mutation, outcome, by: lastAction, at: now) }
-        if bulkRun?.sent == mutation {
-            let effects = mutation.job == nil ? [] : apply(mutation.didEnd(self, result))
-            bulkRun?.record(result)
-            if let undo = bulkRun?.completedUndo { undoable.removeAll(where: undo.settles) }
-            return effects + nextOfBulk()
-        }
+        if bulkRun?.sent == mutation { return finishBulkStep(mutation, result) }
         status = .finished(mutation, result)
         let effects = apply(mutation.didEnd(self, result))
         finishForm(of: mutation, result)
@@ -196,9 +207,19 @@ extension ConsoleState {
         return effects + [.monitor(.refresh)]
     }
 
+    /// Records the result of one change of a bulk run, and sends the next.
+    private mutating func finishBulkStep(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>)
+        -> [Effect]
+    {
+        let effects = mutation.job == nil ? [] : apply(mutation.didEnd(self, result))
+        bulkRun?.record(result)
+        if let undo = bulkRun?.completedUndo { undoable.removeAll(where: undo.settles) }
+        return effects + nextOfBulk()
+    }
+
     /// Follows up on a successful change: closes the object that it removed, and offers its undo.
     mutating func conclude(_ mutation: Mutation) {
-        if let ref = mutation.removes { close(ref) }
+        if let ref = mutation.removes { closeDetail(of: ref) }
         if let undo = mutation.undo, !undo.steps.isEmpty {
             undoable.append(undo)
             let key = keyName(of: .undo)
@@ -207,7 +228,7 @@ extension ConsoleState {
     }
 
     /// Closes the detail of an object that is gone.
-    private mutating func close(_ ref: ObjectRef) {
+    private mutating func closeDetail(of ref: ObjectRef) {
         if self[ref.panel].opened == ref { self[ref.panel].opened = nil }
     }
 }

@@ -65,7 +65,8 @@ struct Bell: Sendable {
     var hasWaiting: Bool { appeared != nil }
 
     func isPresent(_ call: Call) -> Bool {
-        sources[call.context]?.present.contains { $0.problem.key == call.line.problem.key } == true
+        guard let source = sources[call.context] else { return false }
+        return source.present.contains { $0.problem.key == call.line.problem.key }
     }
 
     /// Records the current alarms of a broker.
@@ -76,11 +77,8 @@ struct Bell: Sendable {
         source.known = source.known.filter { now - $0.value.seenAt <= Self.memory }
         source.present = alarms
         for line in source.waiting where !alreadyWaiting.contains(line.problem.key) {
-            let grace = line.problem.kind == .limitReached ? Self.limitGraceSeconds : 0
-            let beganEarlier = line.problem.begin < source.since / .seconds(1) + grace
-            let existedBefore = beganEarlier && now - source.since < Self.firstLook
             let isFirstObservation = sources[context] == nil
-            if isFirstObservation || existedBefore {
+            if isFirstObservation || Self.existedBeforeConnecting(line.problem, to: source, at: now) {
                 source.known[line.problem.key] = (line.severity, now)
             } else {
                 appeared = (appeared?.first ?? now, now)
@@ -89,18 +87,30 @@ struct Bell: Sendable {
         sources[context] = source
     }
 
+    /// Whether a problem that was just found is older than the console's connection to its broker.
+    private static func existedBeforeConnecting(_ problem: Problem, to source: Source, at now: Duration) -> Bool {
+        let grace = problem.kind == .limitReached ? limitGraceSeconds : 0
+        let beganEarlier = problem.begin < source.since / .seconds(1) + grace
+        return beganEarlier && now - source.since < firstLook
+    }
+
     /// Forgets the other contexts, which are no longer polled.
     mutating func forgetContexts() {
         if sources.keys.contains(where: { $0 != nil }) { sources = sources.filter { $0.key == nil } }
     }
 
-    /// Returns the problems to report now, the worst first. `refresh` is the time between two samples.
-    mutating func removeDue(at now: Duration, refresh: Duration) -> [Call] {
-        guard let (firstAppearedAt, lastAppearedAt) = appeared else { return [] }
+    /// Whether new problems have been collected for long enough, and the last notification is not too recent.
+    private func isNotificationDue(at now: Duration, refresh: Duration) -> Bool {
+        guard let (firstAppearedAt, lastAppearedAt) = appeared else { return false }
+        if let calledAt, now - calledAt < Self.minGap { return false }
         let hasSettled = now - lastAppearedAt > refresh + .seconds(1)
         let hasWaitedTooLong = now - firstAppearedAt >= Self.maxWait
-        guard hasSettled || hasWaitedTooLong else { return [] }
-        if let calledAt, now - calledAt < Self.minGap { return [] }
+        return hasSettled || hasWaitedTooLong
+    }
+
+    /// Returns the problems to report now, the worst first. `refresh` is the time between two samples.
+    mutating func removeDue(at now: Duration, refresh: Duration) -> [Call] {
+        guard isNotificationDue(at: now, refresh: refresh) else { return [] }
         let calls = sources.sorted { $0.key ?? "" < $1.key ?? "" }.flatMap { context, source in
             source.waiting.map { Call(context: context, line: $0) }
         }
@@ -118,7 +128,8 @@ extension ConsoleState {
     /// Looks for new problems, and notifies the user of those that are due.
     mutating func ringBell() -> [Effect] {
         guard var bell = bell.take() else { return [] }
-        observeProblems(&bell)
+        observeOwnProblems(&bell)
+        observeOtherContexts(&bell)
         let dueCalls = bell.removeDue(at: now, refresh: liveMonitor.overview.interval)
         let notice = Notice(dueCalls, on: contextName)
         if let worstCall = dueCalls.first, let notice {
@@ -126,12 +137,12 @@ extension ConsoleState {
                 worstCall.context == nil ? String(notice.summary.trimmingPrefix(contextName + ": ")) : notice.summary
             bell.line = (call: worstCall, status: StatusMessage(outcome: .failed, text: text), wasShown: false)
         }
-        showLine(&bell)
+        showReportedProblem(&bell)
         self.bell = bell
         return notice.map { [.notify($0)] } ?? []
     }
 
-    private func observeProblems(_ bell: inout Bell) {
+    private func observeOwnProblems(_ bell: inout Bell) {
         let live = liveMonitor
         let hasNodesAnswer = live.nodes.sampledAt != nil || live.nodes.error != nil
         if bell.seen.revision != live.problems.revision, hasNodesAnswer {
@@ -140,6 +151,10 @@ extension ConsoleState {
             // A nil context stands for the broker on the screen.
             bell.observe(alarms, on: nil, at: now)
         }
+    }
+
+    /// Passes the problems of the other contexts to the bell, while the list of contexts polls them.
+    private func observeOtherContexts(_ bell: inout Bell) {
         guard let since = contextList.polledSince else { return bell.forgetContexts() }
         guard bell.seen.answers != contextList.lines.map(\.answeredAt) else { return }
         bell.seen.answers = contextList.lines.map(\.answeredAt)
@@ -151,7 +166,7 @@ extension ConsoleState {
 
     /// Shows the reported problem as the status message, and removes it when the problem ends. A recent or pending
     /// status message is not replaced.
-    private mutating func showLine(_ bell: inout Bell) {
+    private mutating func showReportedProblem(_ bell: inout Bell) {
         guard let line = bell.line else { return }
         guard bell.isPresent(line.call) else {
             if status == line.status { status = nil }

@@ -38,8 +38,13 @@ extension ConsoleState {
         playback = Playback(position: firstState.time)
         eventHistory.restore(recording.events)
         updateRows()
-        status = .note(
-            (recording.isCutOff ? "The file is truncated; showing what could be read. " : "")
+        status = replayIntroduction(isCutOff: recording.isCutOff)
+    }
+
+    /// The first status message of a replay, which lists its keys.
+    private func replayIntroduction(isCutOff: Bool) -> StatusMessage {
+        .note(
+            (isCutOff ? "The file is truncated; showing what could be read. " : "")
                 + "\(keyName(of: .pause)) pause, \(keyName(of: .faster)) faster, \(keyName(of: .past)) "
                 + "\(keyName(of: .future)) step, :goto TIME, :events")
     }

@@ -6,5 +6,5 @@ enum BuiltInThemes {
         ("high-contrast", PackageResources.high_contrast_yaml),
         ("colour-blind-safe", PackageResources.colour_blind_safe_yaml), ("terminal", PackageResources.terminal_yaml),
         ("mono", PackageResources.mono_yaml),
-    ].map { ($0.0, String(decoding: $0.1, as: UTF8.self)) }
+    ].map { name, bytes in (name, String(decoding: bytes, as: UTF8.self)) }
 }

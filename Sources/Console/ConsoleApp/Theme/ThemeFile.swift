@@ -27,6 +27,14 @@ struct ThemeFile {
         }
         let rootFields = try file.fields(of: root, at: nil, allowed: ["styles", "name"])
         guard let stylesNode = rootFields["styles"] else { throw file.error(root, "styles", "the styles are missing") }
+        guard let theme = Theme(name: name, looks: try looks(in: stylesNode)) else {
+            throw file.error(stylesNode, "styles", "a style is missing")
+        }
+        return theme
+    }
+
+    /// Reads the look of every role. A role that the file omits gets the look of its fallback.
+    private func looks(in stylesNode: Node) throws(FileError) -> [ThemeRole: Theme.Look] {
         let styles = try file.fields(of: stylesNode, at: "styles", allowed: ThemeRole.allCases.map(\.rawValue))
         var looks: [ThemeRole: Theme.Look] = [:]
         for role in ThemeRole.allCases {
@@ -39,10 +47,7 @@ struct ThemeFile {
             }
             looks[role] = try look(node, at: "styles.\(role.rawValue)", background: looks[.text]?.background)
         }
-        guard let theme = Theme(name: name, looks: looks) else {
-            throw file.error(stylesNode, "styles", "a style is missing")
-        }
-        return theme
+        return looks
     }
 
     private func look(

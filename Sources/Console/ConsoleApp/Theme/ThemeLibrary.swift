@@ -31,11 +31,11 @@ package struct ThemeLibrary: Sendable {
         themes = try Self.builtIn()
         if let wanted, wanted.contains("/") || wanted.hasSuffix(".yaml") || wanted.hasSuffix(".yml") {
             let theme = try Self.load(URL(filePath: wanted))
-            loadOwn(environment)
+            loadUserThemes(environment)
             bringFirst(theme)
             return
         }
-        loadOwn(environment)
+        loadUserThemes(environment)
         guard let wanted else { return }
         if let problem = problems.first(where: { $0.file.map(Self.name(ofFile:)) == wanted }) { throw problem }
         guard let theme = themes.first(where: { $0.name == wanted }) else {
@@ -57,7 +57,7 @@ package struct ThemeLibrary: Sendable {
         themes.insert(theme, at: 0)
     }
 
-    private mutating func loadOwn(_ environment: [String: String]) {
+    private mutating func loadUserThemes(_ environment: [String: String]) {
         guard let folder = YAMLFile.folder(environment)?.appending(path: "themes") else { return }
         // If the directory does not exist, the user has no themes.
         let files = (try? FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil)) ?? []

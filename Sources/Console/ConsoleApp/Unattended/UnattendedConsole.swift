@@ -125,7 +125,7 @@ package final class UnattendedConsole {
     /// - Returns: The status message that the console would show.
     /// - Throws: ``Refusal`` if it was not sent or not finished, and the endpoint's error if it failed.
     package func carryOut(_ plan: Plan) async throws -> String {
-        receive()
+        handlePendingEvents()
         try Task.checkCancellation()
         result = nil
         state.lastAction = plan.action
@@ -135,7 +135,7 @@ package final class UnattendedConsole {
         while true {
             if Task.isCancelled, let job = plan.mutation.job { run([.stop(job)]) }
             try await sleepEvenIfCancelled(for: Self.tick)
-            receive()
+            handlePendingEvents()
             guard let result else { continue }
             _ = try result.get()
             let status = StatusMessage.finished(plan.mutation, result)
@@ -160,7 +160,7 @@ package final class UnattendedConsole {
     func wait(until condition: (ConsoleState) -> Bool) async throws {
         let start = session.client.now
         while true {
-            receive()
+            handlePendingEvents()
             if condition(state) { return }
             if let error = state.monitor.status.error, state.monitor.capabilities == nil { throw error }
             guard session.client.now - start < patience else {
@@ -175,7 +175,7 @@ package final class UnattendedConsole {
         try await wait { $0.monitor.capabilities != nil && $0.monitor.isComplete(for: []) }
     }
 
-    private func receive() {
+    private func handlePendingEvents() {
         for event in session.mailbox.drain() + [.tick] {
             if case .performed(_, let end) = event { result = end }
             session.update(&state, event)

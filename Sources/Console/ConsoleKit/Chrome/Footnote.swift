@@ -38,7 +38,7 @@ package struct Footnote {
         let columns = canvas.size.columns
         let top = row + 1 - max(1, lines.count)
         canvas.fill(Rect(column: 0, row: top, columns: columns, rows: row + 1 - top), .text)
-        if let sign { canvas.put(sign.0, sign.1, column: 1, row: top) }
+        if let (signText, signRole) = sign { canvas.put(signText, signRole, column: 1, row: top) }
         for (row, line) in zip(top..., lines) { canvas.put(line, role, column: indent, row: row) }
         if let hint { canvas.put(hint, .dim, endingAt: columns - 1, row: row) }
         return top

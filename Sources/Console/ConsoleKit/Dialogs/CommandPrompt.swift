@@ -61,11 +61,8 @@ package struct CommandPrompt: Hashable, Sendable {
     }
 
     private mutating func complete(_ candidates: some CommandCompleting, step: Int) {
-        if var cycle {
-            cycle.place = (cycle.place + step + cycle.options.count) % cycle.options.count
-            self.cycle = cycle
-            field = TextField(text: cycle.options[cycle.place])
-            return
+        if let cycle {
+            return showOption(at: (cycle.place + step + cycle.options.count) % cycle.options.count, of: cycle.options)
         }
         let options = candidates.completions(of: field.text)
         guard let first = options.first else { return }
@@ -77,10 +74,14 @@ package struct CommandPrompt: Hashable, Sendable {
         } else if sharedPrefix.count > field.text.count {
             field = TextField(text: sharedPrefix)
         } else {
-            let place = step > 0 ? 0 : options.count - 1
-            cycle = Cycle(options: options, place: place)
-            field = TextField(text: options[place])
+            showOption(at: step > 0 ? 0 : options.count - 1, of: options)
         }
+    }
+
+    /// Puts one of several completions into the line, and remembers it so that Tab continues from there.
+    private mutating func showOption(at place: Int, of options: [String]) {
+        cycle = Cycle(options: options, place: place)
+        field = TextField(text: options[place])
     }
 
     private mutating func recall(step: Int) {
@@ -96,6 +97,6 @@ package struct CommandPrompt: Hashable, Sendable {
 
 extension String {
     fileprivate func commonPrefix(with other: String) -> String {
-        String(zip(self, other).prefix { $0.0 == $0.1 }.map(\.0))
+        String(zip(self, other).prefix { own, theirs in own == theirs }.map { own, _ in own })
     }
 }

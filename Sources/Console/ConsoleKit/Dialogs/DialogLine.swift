@@ -11,6 +11,9 @@ package enum DialogLine {
     case empty
 
     package static let labelWidth = 12
+    /// The columns that `[ ` and ` ]` add to a button's label.
+    private static let bracketsWidth = 4
+    private static let buttonGap = 2
 
     /// Wraps a text into at most `limit` lines. The default limit is enough for a sentence with five long names on the
     /// narrowest screen.
@@ -35,9 +38,31 @@ package enum DialogLine {
         }
     }
 
+    /// The lines to show in `rows` rows. If some text does not fit, they contain the requested page of the text, and
+    /// `note` says so for the bottom border.
+    fileprivate static func page(_ page: Int?, of lines: [DialogLine], rows: Int) -> (
+        lines: [DialogLine], note: String?
+    ) {
+        var visibleLines = fit(lines, rows: rows)
+        let textLines = lines.filter(\.isText)
+        let textSlots = visibleLines.indices.filter { visibleLines[$0].isText }
+        let hiddenCount = textLines.count - textSlots.count
+        guard hiddenCount > 0 else { return (visibleLines, nil) }
+        guard let page, !textSlots.isEmpty else {
+            return (visibleLines, " \(hiddenCount) more \(hiddenCount == 1 ? "line" : "lines") ")
+        }
+        let pageCount = (textLines.count + textSlots.count - 1) / textSlots.count
+        let pageIndex = (page % pageCount + pageCount) % pageCount
+        guard pageIndex > 0 else { return (visibleLines, " \(hiddenCount) more: pgdn ") }
+        for (place, line) in zip(textSlots, (pageIndex * textSlots.count)...) {
+            visibleLines[place] = line < textLines.count ? textLines[line] : .empty
+        }
+        return (visibleLines, " page \(pageIndex + 1) of \(pageCount) ")
+    }
+
     /// The lines that fit. Blank lines are removed first, then text from the end, then the choices farthest from the
     /// focused one. Fields and buttons are kept, and so is the first sentence, which says what will be lost.
-    fileprivate static func fit(_ lines: [DialogLine], rows: Int) -> [DialogLine] {
+    private static func fit(_ lines: [DialogLine], rows: Int) -> [DialogLine] {
         var lines = lines
         let minTextLines = 3
         while lines.count > rows {
@@ -52,7 +77,7 @@ package enum DialogLine {
             }
             guard let focus = lines.firstIndex(where: \.isFocusedChoice) else {
                 return textIndices.isEmpty
-                    ? around(lines, rows: rows) : fit(removing: textIndices, from: lines, rows: rows)
+                    ? linesAroundFocus(lines, rows: rows) : fit(removing: textIndices, from: lines, rows: rows)
             }
             let otherChoices = lines.indices.filter { $0 != focus && lines[$0].isChoice }
             guard let farthest = otherChoices.max(by: { abs($0 - focus) < abs($1 - focus) }) else { break }
@@ -62,7 +87,7 @@ package enum DialogLine {
     }
 
     /// The `rows` lines around the focused field, or the last lines if no field has the focus.
-    private static func around(_ lines: [DialogLine], rows: Int) -> [DialogLine] {
+    private static func linesAroundFocus(_ lines: [DialogLine], rows: Int) -> [DialogLine] {
         let focus = lines.firstIndex { if case .field(_, _, isFocused: true, _) = $0 { true } else { false } }
         let lastStart = lines.count - rows
         let first = focus.map { max(0, min($0 - rows / 2, lastStart)) } ?? lastStart
@@ -86,8 +111,26 @@ package enum DialogLine {
         case .field(let label, _, _, let width): max(Self.labelWidth, TextWidth.of(label)) + width
         case .choice(let label, let value, _, _): TextWidth.of(label) + 2 + TextWidth.of(value)
         case .rest(let text, let indent, _, _): indent + TextWidth.of(text)
-        case .buttons(let buttons): buttons.reduce(0) { $0 + TextWidth.of($1.0) + 6 }
+        case .buttons(let buttons): Self.widthWithGaps(of: buttons)
         case .empty: 0
+        }
+    }
+
+    /// The width of a row of buttons, with a gap after each.
+    private static func widthWithGaps(of buttons: [(String, isFocused: Bool, isEnabled: Bool)]) -> Int {
+        buttons.map { label, _, _ in TextWidth.of(label) + bracketsWidth + buttonGap }.reduce(0, +)
+    }
+
+    /// Draws a row of buttons at the right of an area.
+    private static func drawButtons(
+        _ buttons: [(String, isFocused: Bool, isEnabled: Bool)], in area: Rect, _ canvas: inout Canvas
+    ) {
+        let width = widthWithGaps(of: buttons) - buttonGap
+        var pen = area.column + max(0, area.columns - width)
+        for (label, isFocused, isEnabled) in buttons {
+            let role: ThemeRole = if isFocused { .focus } else if isEnabled { .button } else { .dim }
+            let text = isFocused ? "[ \(label) ]" : "  \(label)  "
+            pen += canvas.put(text, role, column: pen, row: area.row, on: isFocused ? nil : .button) + buttonGap
         }
     }
 
@@ -115,14 +158,7 @@ package enum DialogLine {
             let style = Self.role(ofChoiceFocused: isFocused, isGrey: isGrey)
             canvas.put(text, style, column: area.column + 1 + indent, row: row, on: isFocused ? nil : .dialog)
         case .buttons(let buttons):
-            // The brackets and their spaces add four columns to a label, and buttons are two columns apart.
-            let width = buttons.reduce(-2) { $0 + TextWidth.of($1.0) + 4 + 2 }
-            var pen = area.column + max(0, area.columns - width)
-            for (label, isFocused, isEnabled) in buttons {
-                let role: ThemeRole = if isFocused { .focus } else if isEnabled { .button } else { .dim }
-                let text = isFocused ? "[ \(label) ]" : "  \(label)  "
-                pen += canvas.put(text, role, column: pen, row: row, on: isFocused ? nil : .button) + 2
-            }
+            Self.drawButtons(buttons, in: area, &canvas)
         case .empty: break
         }
     }
@@ -157,8 +193,17 @@ package struct DialogBadge {
 }
 
 extension Canvas {
+    /// A dialog has a border and a blank column on each side.
+    private static let dialogBorderColumns = 4
+    private static let dialogBorderRows = 2
+    private static let minDialogWidth = 32
+    private static let maxSentenceWidth = 64
+
+    /// The widest inside of a dialog that leaves one free column on each side of the screen.
+    private var maxDialogWidth: Int { size.columns - Self.dialogBorderColumns - 2 }
+
     /// The width to which a dialog wraps its sentences.
-    package var dialogWidth: Int { min(64, size.columns - 6) }
+    package var dialogWidth: Int { min(Self.maxSentenceWidth, maxDialogWidth) }
 
     /// Draws a dialog in the middle of the screen, as large as its lines need.
     ///
@@ -166,35 +211,25 @@ extension Canvas {
     ///   has no keys for paging.
     package mutating func putDialog(_ title: String, _ lines: [DialogLine], badge: DialogBadge? = nil, page: Int? = nil)
     {
-        let innerWidth = min(max(lines.map(\.width).max() ?? 0, TextWidth.of(title) + 4, 32), size.columns - 6)
+        let widestLine = lines.map(\.width).max() ?? 0
+        let wantedWidth = max(widestLine, TextWidth.of(title) + Self.dialogBorderColumns, Self.minDialogWidth)
+        let innerWidth = min(wantedWidth, maxDialogWidth)
         // A title that the border would truncate is repeated inside, because it may contain an object's name.
         let wholeTitle: [DialogLine] = TextWidth.of(title) > innerWidth - 2 ? [.text(title, .title)] : []
         let lines = (wholeTitle + lines).flatMap { $0.wrapped(width: innerWidth) }
-        let height = min(lines.count + 2, size.rows - 2)
-        let area = Rect(
-            column: (size.columns - innerWidth - 4) / 2, row: max(1, (size.rows - height) / 2), columns: innerWidth + 4,
-            rows: height)
+        let height = min(lines.count + Self.dialogBorderRows, size.rows - 2)
+        let area = centredArea(columns: innerWidth + Self.dialogBorderColumns, rows: height)
         putBox(title, in: area, badge: badge)
-        var visibleLines = DialogLine.fit(lines, rows: height - 2)
-        let textLines = lines.filter(\.isText)
-        let textSlots = visibleLines.indices.filter { visibleLines[$0].isText }
-        // If some text did not fit, say so on the bottom border, and show the requested page of the text.
-        if textLines.count > textSlots.count {
-            let hiddenCount = textLines.count - textSlots.count
-            var note = " \(hiddenCount) more \(hiddenCount == 1 ? "line" : "lines") "
-            if let page, !textSlots.isEmpty {
-                let pageCount = (textLines.count + textSlots.count - 1) / textSlots.count
-                let pageIndex = (page % pageCount + pageCount) % pageCount
-                note = pageIndex == 0 ? " \(hiddenCount) more: pgdn " : " page \(pageIndex + 1) of \(pageCount) "
-                for (place, line) in zip(textSlots, (pageIndex * textSlots.count)...) where pageIndex > 0 {
-                    visibleLines[place] = line < textLines.count ? textLines[line] : .empty
-                }
-            }
-            put(note, .warning, column: area.column + 2, row: area.endRow - 1, on: .dialog)
-        }
+        let (visibleLines, note) = DialogLine.page(page, of: lines, rows: height - Self.dialogBorderRows)
+        if let note { put(note, .warning, column: area.column + 2, row: area.endRow - 1, on: .dialog) }
         for (place, line) in visibleLines.enumerated() {
             line.draw(in: Rect(column: area.column + 2, row: area.row + 1 + place, columns: innerWidth, rows: 1), &self)
         }
+    }
+
+    /// An area in the middle of the screen that does not cover the header.
+    private func centredArea(columns: Int, rows: Int) -> Rect {
+        Rect(column: (size.columns - columns) / 2, row: max(1, (size.rows - rows) / 2), columns: columns, rows: rows)
     }
 
     /// Dims the panel and draws an empty dialog. `hidden` is the number of lines that scrolling down would show.
@@ -206,15 +241,21 @@ extension Canvas {
         let box = DialogBox(title: title, style: style(.dialog), titleStyle: style(.title, on: .dialog))
         draw { _ = box.draw(into: &$0, area: area) }
         let row = area.endRow - 1
-        if let badge {
-            let text = " on \(TextWidth.cutMiddle(badge.name, max(1, area.columns - 9))) "
-            let column = area.endColumn - 2 - TextWidth.of(text)
-            if let role = badge.role {
-                putBadge(text, role, column: column, row: row)
-            } else {
-                put(text, .title, column: column, row: row, on: .dialog)
-            }
-        }
+        if let badge { putDialogBadge(badge, inBorderOf: area) }
         if hidden > 0 { put(" \(hidden) more ", .key, column: area.column + 3, row: row, on: .dialog) }
+    }
+
+    /// Writes the broker's name at the right of a dialog's bottom border.
+    private mutating func putDialogBadge(_ badge: DialogBadge, inBorderOf area: Rect) {
+        let row = area.endRow - 1
+        // The text around the name takes five columns, and a corner and a dash take two on each side.
+        let maxNameWidth = max(1, area.columns - 5 - 2 * 2)
+        let text = " on \(TextWidth.cutMiddle(badge.name, maxNameWidth)) "
+        let column = area.endColumn - 2 - TextWidth.of(text)
+        if let role = badge.role {
+            putBadge(text, role, column: column, row: row)
+        } else {
+            put(text, .title, column: column, row: row, on: .dialog)
+        }
     }
 }

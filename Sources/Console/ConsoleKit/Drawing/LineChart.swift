@@ -5,9 +5,15 @@ package import WarrenTerminal
 package struct LineChart {
     /// The bit of each dot in a braille pattern, by column and by row from the top (Unicode, block U+2800).
     private static let dots: [[UInt32]] = [[0x01, 0x02, 0x04, 0x40], [0x08, 0x10, 0x20, 0x80]]
+    private static let dotsAcross = 2
+    private static let dotsDown = 4
+    /// The code point of the braille pattern without dots.
+    private static let blankPattern: UInt32 = 0x2800
 
-    /// A spike is at least `spikeFactor` times as high as the usual values, and covers at most 1/`spikeShare` of the
-    /// chart's width.
+    /// The dots that are set in a cell, and the index of the line whose colour it has.
+    private typealias DotCell = (dots: UInt32, line: Int)
+
+    /// A spike is at least three times as high as the usual values, and covers at most a fifth of the chart's width.
     private static let spikeFactor = 3.0
     private static let spikeShare = 5
     /// When a spike is cut off, the scale ends at this multiple of the usual values.
@@ -53,34 +59,44 @@ package struct LineChart {
     /// Draws the lines. A cell that several lines pass through gets the colour of the first of them.
     package func draw(in area: Rect, on background: ThemeRole? = nil, _ canvas: inout Canvas) {
         guard area.rows > 0, area.columns > 0 else { return }
-        var cells = [(dots: UInt32, line: Int)](repeating: (0, 0), count: area.columns * area.rows)
-        let bottom = area.rows * 4 - 1
-        let dotColumns = area.columns * 2
-        for (number, line) in lines.enumerated().reversed() {
-            var previousY: Int?
-            let firstX = max(0, dotColumns - line.values.count)
-            for (x, value) in zip(firstX..., line.values.suffix(dotColumns)) {
-                let share = value.map { min(($0 - scale.lowerBound) / (scale.upperBound - scale.lowerBound), 1) }
-                let y = share.map { bottom - Int(($0 * Double(bottom)).rounded()) }
-                defer { previousY = y }
-                guard let y else { continue }
-                // Fill in the dots between the previous value and this one, so that a steep change is a continuous
-                // line.
-                let from = previousY.map { $0 + (y - $0).signum() } ?? y
-                for y in min(from, y)...max(from, y) {
-                    let cell = y / 4 * area.columns + x / 2
-                    cells[cell] = (cells[cell].dots | Self.dots[x % 2][y % 4], number)
-                }
-            }
-        }
+        var cells = [DotCell](repeating: (0, 0), count: area.columns * area.rows)
+        for number in lines.indices.reversed() { plotLine(number, in: area, into: &cells) }
         let styles = lines.map { canvas.style($0.role, on: background) }
         canvas.draw { frame in
             for (place, cell) in cells.enumerated() where cell.dots != 0 {
                 frame.put(
-                    sign: Unicode.Scalar(0x2800 + cell.dots) ?? " ", column: area.column + place % area.columns,
+                    sign: Unicode.Scalar(Self.blankPattern + cell.dots) ?? " ",
+                    column: area.column + place % area.columns,
                     row: area.row + place / area.columns, style: styles[cell.line])
             }
         }
+    }
+
+    /// Sets the dots of one line in `cells`, which cover `area` row by row.
+    private func plotLine(_ number: Int, in area: Rect, into cells: inout [DotCell]) {
+        let values = lines[number].values
+        let dotColumns = area.columns * Self.dotsAcross
+        let firstX = max(0, dotColumns - values.count)
+        var previousY: Int?
+        for (x, value) in zip(firstX..., values.suffix(dotColumns)) {
+            let y = value.map { dotRow(of: $0, bottom: area.rows * Self.dotsDown - 1) }
+            defer { previousY = y }
+            guard let y else { continue }
+            // Fill in the dots between the previous value and this one, so that a steep change is a continuous
+            // line.
+            let from = previousY.map { $0 + (y - $0).signum() } ?? y
+            for y in min(from, y)...max(from, y) {
+                let cell = y / Self.dotsDown * area.columns + x / Self.dotsAcross
+                let dot = Self.dots[x % Self.dotsAcross][y % Self.dotsDown]
+                cells[cell] = (cells[cell].dots | dot, number)
+            }
+        }
+    }
+
+    /// The row of dots that shows a value, from 0 at the top of the scale to `bottom`.
+    private func dotRow(of value: Double, bottom: Int) -> Int {
+        let share = min((value - scale.lowerBound) / (scale.upperBound - scale.lowerBound), 1)
+        return bottom - Int((share * Double(bottom)).rounded())
     }
 }
 

@@ -23,6 +23,11 @@ package struct Plot {
     private static let axisRows = 4
     /// A narrower chart has neither labels nor a time axis.
     private static let minLabelledColumns = 24
+    /// In a narrower area, the names of the lines have no coloured dot.
+    private static let minDottedColumns = 30
+    /// How many values of a line are compared to decide whether it is flat.
+    private static let flatnessSamples = 120
+    private static let minFigureWidth = 6
 
     private let lines: [Line]
     private let unit: ChartUnit
@@ -36,7 +41,7 @@ package struct Plot {
     }
 
     /// Whether every line is flat, so that a chart would add nothing to the latest values.
-    package var isConstant: Bool { lines.allSatisfy { $0.values(120).isConstant } }
+    package var isConstant: Bool { lines.allSatisfy { $0.values(Self.flatnessSamples).isConstant } }
 
     /// The name and latest value of each line, such as "in 412/s".
     package var figures: [Phrase] { lines.map { ("\($0.name) \(unit.figure($0.latest))", $0.role) } }
@@ -44,9 +49,23 @@ package struct Plot {
     /// Draws the names and the newest values in the first row, and the chart below them.
     package func draw(in area: Rect, axis: TimeAxis, _ canvas: inout Canvas) {
         guard area.rows > 0 else { return }
+        drawLegend(in: area, &canvas)
+        var chartArea = area.below(1)
+        guard chartArea.rows > 0, !isConstant else { return }
+        let hasAxis = chartArea.rows >= Self.axisRows && chartArea.columns >= Self.minLabelledColumns
+        if hasAxis { chartArea = chartArea.top(chartArea.rows - 1) }
+        chartArea = drawChart(in: chartArea, &canvas)
+        if hasAxis {
+            axis.draw(
+                in: Rect(column: chartArea.column, row: chartArea.endRow, columns: chartArea.columns, rows: 1), &canvas)
+        }
+    }
+
+    /// Draws as many names, newest values and remarks as fit in the first row of an area.
+    private func drawLegend(in area: Rect, _ canvas: inout Canvas) {
         var pen = area.column
         for line in lines {
-            let hasColorDot = lines.count > 1 && area.columns >= 30
+            let hasColorDot = lines.count > 1 && area.columns >= Self.minDottedColumns
             let name = (hasColorDot ? "● " : "") + line.name
             let figure = unit.figure(line.latest)
             let isFirst = pen == area.column
@@ -56,34 +75,30 @@ package struct Plot {
         }
         // Only the first phrase is ever truncated. Make it an empty one, so that a remark is whole or left out.
         canvas.put([("", .dim)] + remarks, column: pen, row: area.row, end: area.endColumn)
-        var chartArea = area.below(1)
-        guard chartArea.rows > 0, !isConstant else { return }
-        let hasAxis = chartArea.rows >= Self.axisRows && chartArea.columns >= Self.minLabelledColumns
-        if hasAxis { chartArea = chartArea.top(chartArea.rows - 1) }
+    }
+
+    /// Draws the chart, with the labels of its scale at the left if there is room. Returns the area without the labels.
+    private func drawChart(in area: Rect, _ canvas: inout Canvas) -> Rect {
+        let hasLabels = area.rows >= Self.labelledRows && area.columns >= Self.minLabelledColumns
         // The labels depend on the chart, whose width depends on the labels. So measure them on a trial chart of the
         // full width.
-        let hasLabels = chartArea.rows >= Self.labelledRows && chartArea.columns >= Self.minLabelledColumns
-        let indent = hasLabels ? labels(of: self.chart(columns: chartArea.columns)).widest { $0 } + 1 : 0
-        chartArea = Rect(
-            column: chartArea.column + indent, row: chartArea.row, columns: chartArea.columns - indent,
-            rows: chartArea.rows)
+        let indent = hasLabels ? labels(of: chart(columns: area.columns)).widest { $0 } + 1 : 0
+        let chartArea = Rect(
+            column: area.column + indent, row: area.row, columns: area.columns - indent, rows: area.rows)
         let lineChart = self.chart(columns: chartArea.columns)
         for (label, row) in zip(labels(of: lineChart), [chartArea.row, chartArea.endRow - 1]) where hasLabels {
             canvas.put(
                 TextWidth.padLeft(label, max(indent - 1, TextWidth.of(label))), .dim, column: area.column, row: row)
         }
         lineChart.draw(in: chartArea, &canvas)
-        if hasAxis {
-            axis.draw(
-                in: Rect(column: chartArea.column, row: chartArea.endRow, columns: chartArea.columns, rows: 1), &canvas)
-        }
+        return chartArea
     }
 
     /// Draws each line of the plots in a row of its own, with its trend. Use it in an area that is too short for a
     /// chart.
     package static func list(_ plots: [Plot], in area: Rect, _ canvas: inout Canvas) {
         let entries = plots.flatMap { plot in plot.lines.map { (line: $0, unit: plot.unit) } }.prefix(max(0, area.rows))
-        let figureWidth = max(6, entries.widest { $0.unit.figure($0.line.latest) })
+        let figureWidth = max(minFigureWidth, entries.widest { $0.unit.figure($0.line.latest) })
         let end = area.column + entries.widest(\.line.name) + 1 + figureWidth
         for (row, (line, unit)) in zip(area.row..., entries) {
             canvas.put(line.name, line.role, column: area.column, row: row)

@@ -69,18 +69,25 @@ package enum ChartSpan: String, CaseIterable, Sendable {
                 next += 1
             }
             if valueCount > 0 { return sum / valueCount }
-            // The bucket is empty. Interpolate between the samples around it, unless they are too far apart.
-            guard next > 0, case (let time, let value?) = samples[next - 1] else { return nil }
-            // Estimate the sampling interval from the two samples before the bucket or, at the start of the series,
-            // from the second and third samples.
-            let neighbour = next > 1 ? next - 1 : min(2, samples.count - 1)
-            let interval = samples[neighbour].time - samples[max(0, neighbour - 1)].time
-            let maxGap = maxGapIntervals * max(minIntervalSeconds, interval)
-            // After the last sample, repeat its value until it is too old.
-            guard next < samples.count else { return limit - time <= maxGap ? value : nil }
-            let gap = samples[next].time - time
-            guard gap <= maxGap, let nextValue = samples[next].value else { return nil }
-            return value + (nextValue - value) * (limit - time) / gap
+            return interpolated(at: limit, samples, next: next)
         }
+    }
+
+    /// The value at `limit`, the end of an empty bucket, from the samples around it; nil if they are too far apart.
+    /// `next` is the index of the first sample after the bucket.
+    private static func interpolated(at limit: Double, _ samples: [(time: Double, value: Double?)], next: Int)
+        -> Double?
+    {
+        guard next > 0, case (let time, let value?) = samples[next - 1] else { return nil }
+        // Estimate the sampling interval from the two samples before the bucket or, at the start of the series,
+        // from the second and third samples.
+        let neighbour = next > 1 ? next - 1 : min(2, samples.count - 1)
+        let interval = samples[neighbour].time - samples[max(0, neighbour - 1)].time
+        let maxGap = maxGapIntervals * max(minIntervalSeconds, interval)
+        // After the last sample, repeat its value until it is too old.
+        guard next < samples.count else { return limit - time <= maxGap ? value : nil }
+        let gap = samples[next].time - time
+        guard gap <= maxGap, let nextValue = samples[next].value else { return nil }
+        return value + (nextValue - value) * (limit - time) / gap
     }
 }

@@ -42,6 +42,11 @@ package struct TitledBox {
     /// Draws the border around an area and leaves the inside as it is.
     package func drawBorder(in area: Rect, _ canvas: inout Canvas) {
         guard area.columns >= 2, area.rows >= 2 else { return }
+        drawEdges(of: area, &canvas)
+        drawTexts(inBorderOf: area, &canvas)
+    }
+
+    private func drawEdges(of area: Rect, _ canvas: inout Canvas) {
         let borderRole: ThemeRole = isFocused ? .focusBorder : .border
         let left = area.column
         let top = area.row
@@ -54,19 +59,25 @@ package struct TitledBox {
             canvas.put("│", borderRole, column: left, row: row)
             canvas.put("│", borderRole, column: right, row: row)
         }
+    }
+
+    /// Writes the title, the count and the key into the upper border, and the note into the lower one.
+    private func drawTexts(inBorderOf area: Rect, _ canvas: inout Canvas) {
+        let top = area.row
+        let right = area.endColumn - 1
         // Text in a border needs three columns on each side: a corner, a dash and a space.
         let room = area.columns - 6
         guard room > 0 else { return }
         let countText = count.map { $0 + " " } ?? ""
         let name = TextWidth.cutMiddle(title, max(room / 2, room - TextWidth.of(countText)))
-        var pen = left + 2
+        var pen = area.column + 2
         if !name.isEmpty {
             pen += canvas.put(" \(name) ", titleRole ?? (isFocused ? .title : .header), column: pen, row: top)
         }
         if pen + TextWidth.of(countText) < right { pen += canvas.put(countText, .dim, column: pen, row: top) }
         if let key, pen + TextWidth.of(key) + 4 <= right { canvas.put(" \(key) ", .key, endingAt: right - 1, row: top) }
         if let note, !note.isEmpty {
-            canvas.put(" \(TextWidth.cutEnd(note, room)) ", noteRole, endingAt: right - 1, row: bottom)
+            canvas.put(" \(TextWidth.cutEnd(note, room)) ", noteRole, endingAt: right - 1, row: area.endRow - 1)
         }
     }
 }

@@ -39,13 +39,7 @@ package struct Filter<Item>: Sendable {
         self.text = text
         let columns = text.isEmpty ? [] : columns.filter { $0.value != nil }
         let fields = columns.filter { $0.field != nil }
-        let parser = FilterParser(
-            fields: fields.map { FilterParser.Field(names: $0.field.map { [$0.name] } ?? [], kind: $0.kind) },
-            columns: columns.map {
-                FilterParser.Field(
-                    names: [$0.title, $0.wholeTitle].flatMap(FilterParser.names(ofColumn:)), kind: $0.kind)
-            })
-        terms = try parser.terms(of: text)
+        terms = try Self.parser(fields: fields, columns: columns).terms(of: text)
         let compared = (fields + columns).compactMap { $0.value }
         let searched = columns.filter { column in
             let showsText = column.isShown && column.kind == .text
@@ -57,6 +51,16 @@ package struct Filter<Item>: Sendable {
         self.compared = compared
         let termTests = terms.map { Self.test($0, compared: compared, searched: searched, matched: matched) }
         test = Self.join(termTests[...], decidedBy: false)
+    }
+
+    /// A parser that knows the names and the kinds of these fields and columns.
+    private static func parser(fields: [Column<Item>], columns: [Column<Item>]) -> FilterParser {
+        FilterParser(
+            fields: fields.map { FilterParser.Field(names: $0.field.map { [$0.name] } ?? [], kind: $0.kind) },
+            columns: columns.map {
+                FilterParser.Field(
+                    names: [$0.title, $0.wholeTitle].flatMap(FilterParser.names(ofColumn:)), kind: $0.kind)
+            })
     }
 
     /// Whether everything passes.

@@ -118,7 +118,29 @@ struct FilterParser {
         }
     }
 
+    /// Parses a term such as `ready>=1k`. `sign` is the index of its first `=`, `<` or `>`.
     private func comparison(_ word: Word, _ sign: Int) throws(FilterError) -> FilterTerm.Test {
+        let operatorRange = operatorRange(in: word, around: sign)
+        let operatorText = string(word[operatorRange])
+        let name = string(word[..<operatorRange.lowerBound])
+        let place = try indexOfField(name, before: operatorText, column: word[word.startIndex].column)
+        let kind = (fields + columns)[place].kind
+        // Every operator found above is a `FilterComparison`, so this fails only if an operator such as `<` is used on
+        // a field that is not a number or a size.
+        guard let comparison = FilterComparison(rawValue: operatorText),
+            !comparison.isOrder || kind == .number || kind == .bytes
+        else {
+            throw FilterError(
+                column: word[operatorRange.lowerBound].column,
+                problem: "'\(name)' is not a number and cannot use '\(operatorText)'",
+                expected: "= or !=")
+        }
+        let value = try self.value(in: word, from: operatorRange.upperBound, kind: kind)
+        return .field(place, comparison, value)
+    }
+
+    /// The indices of the whole operator, which has two characters in `!=`, `<=` and `>=`.
+    private func operatorRange(in word: Word, around sign: Int) -> Range<Int> {
         var operatorStart = sign
         var operatorEnd = sign + 1
         if word[sign].is("=") {
@@ -126,9 +148,12 @@ struct FilterParser {
         } else if operatorEnd < word.endIndex, word[operatorEnd].is("=") {
             operatorEnd += 1
         }
-        let operatorText = string(word[operatorStart..<operatorEnd])
-        let name = string(word[..<operatorStart])
-        let start = word[word.startIndex].column
+        return operatorStart..<operatorEnd
+    }
+
+    /// The index of a name among the fields followed by the columns. The other arguments are for the error.
+    private func indexOfField(_ name: String, before operatorText: String, column start: Int) throws(FilterError) -> Int
+    {
         let fieldNames = fields.compactMap(\.names.first).joined(separator: ", ")
         let fields = fields + columns
         guard !name.isEmpty else {
@@ -142,24 +167,18 @@ struct FilterParser {
                 column: start, problem: "there is no field '\(name)'",
                 expected: "\(suggestion), or quotes around text containing '\(operatorText)'")
         }
-        let kind = fields[place].kind
-        // Every operator found above is a `FilterComparison`, so this fails only if an operator such as `<` is used on
-        // a field that is not a number or a size.
-        guard let comparison = FilterComparison(rawValue: operatorText),
-            !comparison.isOrder || kind == .number || kind == .bytes
-        else {
-            throw FilterError(
-                column: word[operatorStart].column,
-                problem: "'\(name)' is not a number and cannot use '\(operatorText)'",
-                expected: "= or !=")
-        }
+        return place
+    }
+
+    /// Parses the part of a term after its operator.
+    private func value(in word: Word, from operatorEnd: Int, kind: FilterKind) throws(FilterError) -> FilterValue {
         let letters = word[operatorEnd...]
         guard let value = FilterValue(string(letters), kind: kind) else {
             let column = letters.first?.column ?? word[operatorEnd - 1].column + 1
             let problem = letters.isEmpty ? "no value" : "'\(string(letters))' is invalid"
             throw FilterError(column: column, problem: problem, expected: kind.expected)
         }
-        return .field(place, comparison, value)
+        return value
     }
 
     private func string(_ letters: Word) -> String { String(letters.map(\.character)) }

@@ -17,29 +17,36 @@ extension TextWidth {
         guard width > 2, names.contains(where: { of($0) > width }) else { return names.map { cutMiddle($0, width) } }
         let sharedParts = SharedParts(names + others())
         var cutNames = names.map { of($0) > width ? sharedParts.cut($0, width) : cutMiddle($0, width) }
-        func ambiguousGroups() -> [[Int]] {
-            Dictionary(grouping: names.indices) { cutNames[$0] }.values.filter { Set($0.map { names[$0] }).count > 1 }
+        for place in ambiguousGroups(names, cutTo: cutNames).joined() {
+            cutNames[place] = cutMiddle(names[place], width)
         }
-        for place in ambiguousGroups().joined() { cutNames[place] = cutMiddle(names[place], width) }
-        // If names still look the same, show each from the point where they start to differ.
         let maxPasses = 3
         for _ in 0..<maxPasses {
-            for group in ambiguousGroups() {
-                let firstName = names[group[0]]
-                let sharedLength = group.map { zip(firstName, names[$0]).prefix { $0 == $1 }.count }.min() ?? 0
-                // A few letters before the difference make it readable.
-                let start = max(0, sharedLength - (width - 2) / 3)
-                for place in group {
-                    cutNames[place] = cutEnd((start == 0 ? "" : "…") + names[place].dropFirst(start), width)
-                }
+            for group in ambiguousGroups(names, cutTo: cutNames) {
+                let recutNames = cutFromFirstDifference(group.map { names[$0] }, width)
+                for (place, name) in zip(group, recutNames) { cutNames[place] = name }
             }
         }
         // Names that differ in several places may still look the same in a narrow column. They get their row numbers.
-        for place in ambiguousGroups().joined() {
+        for place in ambiguousGroups(names, cutTo: cutNames).joined() {
             let mark = "~\(place + 1)"
             cutNames[place] = cutEnd(cutNames[place], max(0, width - mark.count)) + mark
         }
         return cutNames
+    }
+
+    /// The indices of names that look the same after they were cut, although not all of them are equal.
+    private static func ambiguousGroups(_ names: [String], cutTo cutNames: [String]) -> [[Int]] {
+        Dictionary(grouping: names.indices) { cutNames[$0] }.values.filter { Set($0.map { names[$0] }).count > 1 }
+    }
+
+    /// Shows each of several similar names from shortly before the point where they start to differ.
+    private static func cutFromFirstDifference(_ names: [String], _ width: Int) -> [String] {
+        let sharedLength = names.map { zip(names[0], $0).prefix { $0 == $1 }.count }.min() ?? 0
+        // Some shared letters make the difference readable. They get a third of the room between the two ellipses.
+        let leadIn = (width - 2) / 3
+        let start = max(0, sharedLength - leadIn)
+        return names.map { cutEnd((start == 0 ? "" : "…") + $0.dropFirst(start), width) }
     }
 }
 
@@ -69,6 +76,18 @@ private struct SharedParts {
 
     /// Drops only as many shared parts as are needed to make the name fit.
     func cut(_ name: String, _ width: Int) -> String {
+        let rest = droppingSharedBeginnings(of: name, toFit: width)
+        var text = String(rest)
+        if TextWidth.of(rest) > width, let ending, rest.count > ending.count {
+            let beginning = rest.dropLast(ending.count)
+            guard TextWidth.of(beginning) < width else { return TextWidth.cutEnd(beginning, width) }
+            text = beginning + "…"
+        }
+        let hasRoomForMark = rest.startIndex > name.startIndex && TextWidth.of(text) < width
+        return TextWidth.cutMiddle(hasRoomForMark ? "…" + text : text, width)
+    }
+
+    private func droppingSharedBeginnings(of name: String, toFit width: Int) -> Substring {
         var rest = name[...]
         for place in Self.separators(in: name) where TextWidth.of(rest) > width {
             // If `orders` is listed too, `orders.dlq` keeps its beginning, which shows the queue that it belongs to.
@@ -78,13 +97,6 @@ private struct SharedParts {
             guard isPrefixShared, !isStem, hasTextAfterSeparator else { break }
             rest = name[place...].dropFirst()
         }
-        var text = String(rest)
-        if TextWidth.of(rest) > width, let ending, rest.count > ending.count {
-            let beginning = rest.dropLast(ending.count)
-            guard TextWidth.of(beginning) < width else { return TextWidth.cutEnd(beginning, width) }
-            text = beginning + "…"
-        }
-        let hasRoomForMark = rest.startIndex > name.startIndex && TextWidth.of(text) < width
-        return TextWidth.cutMiddle(hasRoomForMark ? "…" + text : text, width)
+        return rest
     }
 }

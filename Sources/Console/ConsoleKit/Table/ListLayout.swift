@@ -17,7 +17,8 @@ package struct ListLayout: Hashable, Sendable {
     /// How many rows fit under the column headers.
     package var rowCount: Int { max(0, table.rows - 1) }
 
-    /// How many screen rows are reserved for the preview, however long the list is.
+    /// How many screen rows are reserved for the preview, however long the list is: room for details and charts, for a
+    /// box with two lines, for a box with one line, or none.
     private static func reservedRows(inPanelOf rows: Int) -> Int {
         if rows >= previewHeight { return 14 }
         if rows >= 12 { return 4 }

@@ -18,6 +18,13 @@ extension Table {
     private static var maxChartWidth: Int { 24 }
     /// The maximum padding that a column gets beyond the width that it needs.
     private static var maxPadding: Int { 3 }
+    /// In a wide table, the name may take half of the width less this many cells: 40 cells in a table of 120.
+    private static var nameShareDeduction: Int { 20 }
+    /// A column before the name grows to at most the table's width divided by this: 10 cells in a table of 120.
+    private static var leadingShareDivisor: Int { 12 }
+    /// A text column up to this width never starts narrower than declared, so that the table does not shift when a
+    /// state changes.
+    private static var maxFixedTextWidth: Int { 12 }
 
     func longest(_ index: Int) -> Int { longestCells.indices.contains(index) ? longestCells[index] : 0 }
 
@@ -33,7 +40,7 @@ extension Table {
 
     private func layoutOfAllColumns(width: Int) -> TableLayout {
         let order = order
-        var widths = widthsWithWords(width: width)
+        var widths = initialWidths(width: width)
         makeRoomForWholeTitles(&widths, width: width)
         let indentedPlaces = shareSpareRoom(&widths, width: width)
         var pen = 1
@@ -67,10 +74,7 @@ extension Table {
             guard !scrolledOutPlaces.contains(place) else { return false }
             return ignoresMinWidths || width >= columns[order[place]].layout.minTableWidth
         }
-        let priorities = order.enumerated().map { place, index -> Int in
-            if columns[index].isName { return 0 }
-            return dropsFromRight ? place + 1 : columns[index].layout.priority
-        }
+        let priorities = dropPriorities(dropsFromRight: dropsFromRight)
         while spare(widths, visiblePlaces, width: width) < 0,
             let leastImportant = visiblePlaces.max(by: { (priorities[$0], $0) < (priorities[$1], $1) }),
             priorities[leastImportant] > 0
@@ -78,6 +82,14 @@ extension Table {
             visiblePlaces.removeAll { $0 == leastImportant }
         }
         return visiblePlaces
+    }
+
+    /// The priority number of each column, in display order. The name has 0, and so is never dropped.
+    private func dropPriorities(dropsFromRight: Bool) -> [Int] {
+        order.enumerated().map { place, index -> Int in
+            if columns[index].isName { return 0 }
+            return dropsFromRight ? place + 1 : columns[index].layout.priority
+        }
     }
 
     /// The width that these columns leave unused; negative if they do not fit. Each column takes one extra cell on its
@@ -88,55 +100,88 @@ extension Table {
 
     /// The initial column widths, in display order. Columns are widened for long texts and full titles, as far as that
     /// pushes out no column that an 80-column screen would show.
-    private func widthsWithWords(width: Int) -> [Int] {
+    private func initialWidths(width: Int) -> [Int] {
         let order = order
         let baseWidth = min(width, Self.standardWidth)
-        let isWide = width > Self.standardWidth
         let minWidths = order.map { columns[$0].layout.width(in: baseWidth) }
         var essentialPlaces = places(minWidths, width: baseWidth)
         var widths = order.map { columns[$0].layout.width(in: width) }
         // Size the name column first, because its width decides which other columns still fit.
         if let name = order.firstIndex(where: { columns[$0].isName }) {
             let roomAtBaseWidth = minWidths[name] + spare(minWidths, essentialPlaces, width: baseWidth)
-            let shareOfWideTable = isWide ? width / 2 - 20 : 0
-            var nameLimit = max(roomAtBaseWidth, shareOfWideTable)
-            if columns[order[name]].layout.keepsWhole {
-                let maxKeptPriority = width < Self.narrowWidth ? 0 : Self.mainPriority
-                let indispensablePlaces = order.indices.filter {
-                    $0 != name && columns[order[$0]].layout.priority <= maxKeptPriority
-                }
-                nameLimit = max(nameLimit, min(Self.maxNameWidth, spare(widths, indispensablePlaces, width: width) - 1))
-            }
+            let nameLimit = nameLimit(at: name, atLeast: roomAtBaseWidth, widths, width: width)
             widths[name] = max(minWidths[name], min(longest(order[name]), nameLimit))
             essentialPlaces = places(widths, width: width).filter(essentialPlaces.contains)
         }
-        let wantedWidths = order.indices.map { place -> Int in
-            let column = columns[order[place]]
-            let currentWidth = widths[place]
-            if column.isName { return currentWidth }
-            if column.layout.leads { return max(currentWidth, min(longest(order[place]), width / 12)) }
-            // A wide table reserves one cell for the sort arrow, even if it is not sorted by this column.
-            let titleWidth =
-                isWide && column.wholeTitle != column.title
-                ? column.wholeTitle.count + 1 : wholeTitleWidth(order[place])
-            guard column.holdsText else { return max(currentWidth, titleWidth) }
-            // A narrow column keeps its width, so that the table does not shift when a state changes.
-            let minWidth = isWide && currentWidth > 12 ? column.title.count + 1 : currentWidth
-            let textWidth = min(longest(order[place]), max(currentWidth, Self.maxTextWidth))
-            return max(minWidth, titleWidth, textWidth)
+        let wantedWidths = order.indices.map { wantedWidth(of: order[$0], currentWidth: widths[$0], width: width) }
+        return granting(wantedWidths, from: widths, keeping: essentialPlaces, width: width)
+    }
+
+    /// The width to which the name column, at position `name` in display order, may grow.
+    private func nameLimit(at name: Int, atLeast minLimit: Int, _ widths: [Int], width: Int) -> Int {
+        let order = order
+        let shareOfWideTable = width > Self.standardWidth ? width / 2 - Self.nameShareDeduction : 0
+        let limit = max(minLimit, shareOfWideTable)
+        guard columns[order[name]].layout.keepsWhole else { return limit }
+        let maxKeptPriority = width < Self.narrowWidth ? 0 : Self.mainPriority
+        let indispensablePlaces = order.indices.filter {
+            $0 != name && columns[order[$0]].layout.priority <= maxKeptPriority
         }
+        let roomBesideIndispensable = spare(widths, indispensablePlaces, width: width) - 1
+        return max(limit, min(Self.maxNameWidth, roomBesideIndispensable))
+    }
+
+    /// The width that a column needs for its full title and its longest text.
+    private func wantedWidth(of index: Int, currentWidth: Int, width: Int) -> Int {
+        let column = columns[index]
+        if column.isName { return currentWidth }
+        if column.layout.leads { return max(currentWidth, min(longest(index), width / Self.leadingShareDivisor)) }
+        let isWide = width > Self.standardWidth
+        // A wide table reserves one cell for the sort arrow, even if it is not sorted by this column.
+        let titleWidth =
+            isWide && column.wholeTitle != column.title ? column.wholeTitle.count + 1 : wholeTitleWidth(index)
+        guard column.holdsText else { return max(currentWidth, titleWidth) }
+        let mayShrink = isWide && currentWidth > Self.maxFixedTextWidth
+        let minWidth = mayShrink ? column.title.count + 1 : currentWidth
+        let textWidth = min(longest(index), max(currentWidth, Self.maxTextWidth))
+        return max(minWidth, titleWidth, textWidth)
+    }
+
+    /// Gives columns their wanted widths, the smallest increase first. An essential column grows only if all essential
+    /// columns still fit. The others change only in a wide table.
+    private func granting(_ wantedWidths: [Int], from currentWidths: [Int], keeping essentialPlaces: [Int], width: Int)
+        -> [Int]
+    {
+        var widths = currentWidths
         var spare = spare(widths, essentialPlaces, width: width)
-        // Grant the smallest increases first. An essential column grows only if there is enough spare width.
-        for place in order.indices.sorted(by: { wantedWidths[$0] - widths[$0] < wantedWidths[$1] - widths[$1] }) {
+        let increases = zip(wantedWidths, currentWidths).map { wanted, current in wanted - current }
+        for place in increases.indices.sorted(by: { increases[$0] < increases[$1] }) {
             if essentialPlaces.contains(place) {
-                guard wantedWidths[place] - widths[place] <= max(0, spare) else { continue }
-                spare -= wantedWidths[place] - widths[place]
-            } else if !isWide {
-                continue
+                guard increases[place] <= max(0, spare) else { continue }
+                spare -= increases[place]
+                widths[place] = wantedWidths[place]
+            } else if width > Self.standardWidth {
+                widths[place] = wantedWidths[place]
             }
-            widths[place] = wantedWidths[place]
         }
         return widths
+    }
+
+    /// The cells of a text column that neither its longest text nor its title needs; 0 for other columns.
+    private func unusedWidth(of index: Int, currentWidth: Int) -> Int {
+        let column = columns[index]
+        guard column.holdsText, currentWidth > Self.stateWidth else { return 0 }
+        return max(0, currentWidth - max(longest(index), column.wholeTitle.count + 1))
+    }
+
+    /// How many cells each of the columns at `places` lacks, the smallest shortfall first. Columns that are wide enough
+    /// are left out.
+    private func shortfalls(of places: [Int], _ widths: [Int], wanted: (_ place: Int) -> Int) -> [(
+        place: Int, width: Int
+    )] {
+        places.map { (place: $0, width: wanted($0) - widths[$0]) }.filter { $0.width > 0 }.sorted {
+            $0.width < $1.width
+        }
     }
 
     /// Takes unused width from text columns to spell out abbreviated titles, starting with the title that needs the
@@ -145,14 +190,10 @@ extension Table {
         let order = order
         let visiblePlaces = places(widths, width: width)
         var spare = max(0, spare(widths, visiblePlaces, width: width))
-        var unusedWidths = order.indices.map { place -> Int in
-            let index = order[place]
-            let column = columns[order[place]]
-            guard visiblePlaces.contains(place), column.holdsText, widths[place] > Self.stateWidth else { return 0 }
-            return max(0, widths[place] - max(longest(index), column.wholeTitle.count + 1))
+        var unusedWidths = order.indices.map { place in
+            visiblePlaces.contains(place) ? unusedWidth(of: order[place], currentWidth: widths[place]) : 0
         }
-        let shortfalls = visiblePlaces.map { (place: $0, width: wholeTitleWidth(order[$0]) - widths[$0]) }
-            .filter { $0.width > 0 }.sorted { $0.width < $1.width }
+        let shortfalls = shortfalls(of: visiblePlaces, widths) { wholeTitleWidth(order[$0]) }
         for (place, shortfall) in shortfalls where shortfall <= unusedWidths.reduce(spare, +) {
             widths[place] += shortfall
             spare -= shortfall
@@ -173,12 +214,9 @@ extension Table {
         /// Widens each column towards its `wanted` width. The column that needs the least comes first, so that one very
         /// long text does not take all the room.
         func widen(_ wanted: (Column<Item>, _ longest: Int, _ own: Int) -> Int) {
-            let shortfalls = visiblePlaces.map { place in
-                (
-                    place: place,
-                    width: wanted(columns[order[place]], longest(order[place]), widths[place]) - widths[place]
-                )
-            }.filter { $0.width > 0 }.sorted { $0.width < $1.width }
+            let shortfalls = self.shortfalls(of: visiblePlaces, widths) { place in
+                wanted(columns[order[place]], longest(order[place]), widths[place])
+            }
             for (servedCount, (place, shortfall)) in shortfalls.enumerated() {
                 let fairShare = spare / (shortfalls.count - servedCount)
                 let extra = min(shortfall, fairShare)
@@ -189,7 +227,7 @@ extension Table {
         widen { column, longest, _ in column.isName ? longest : 0 }
         let textsAfterNumbers = zip(visiblePlaces, visiblePlaces.dropFirst())
             .filter { left, right in columns[order[left]].alignsRight && !columns[order[right]].alignsRight }
-        let indentedPlaces = textsAfterNumbers.prefix(spare).map(\.1)
+        let indentedPlaces = textsAfterNumbers.prefix(spare).map { _, textPlace in textPlace }
         spare -= indentedPlaces.count
         widen { _, longest, _ in longest }
         widen { column, _, _ in column.layout.isChart ? Self.maxChartWidth : 0 }

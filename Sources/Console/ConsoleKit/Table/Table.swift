@@ -59,9 +59,11 @@ package struct Table<Item> {
     /// is "-", and columns are at least two spaces apart.
     package func plainLines(_ items: [Item]) -> [String] {
         let textColumns = order.map { columns[$0] }.filter { !$0.layout.isChart }
+        let unlimitedWidth = 100_000
         let cells = textColumns.map { column -> [String] in
             let texts =
-                [column.wholeTitle] + items.map { column.text($0, 100_000).visible }.map { $0.isEmpty ? "-" : $0 }
+                [column.wholeTitle]
+                + items.map { column.text($0, unlimitedWidth).visible }.map { $0.isEmpty ? "-" : $0 }
             let width = texts.widest { $0 }
             return texts.map { column.alignsRight ? TextWidth.padLeft($0, width) : TextWidth.padRight($0, width) }
         }
@@ -87,28 +89,43 @@ package struct Table<Item> {
             canvas.put(row == selected ? ">" : "*", .text, column: area.column, row: area.row + 1 + row)
         }
         for place in places {
-            let column = columns[place.index]
-            let width = place.width
-            func put(_ text: String, _ role: ThemeRole, row: Int) {
-                let fittedText = TextWidth.cutMiddle(text, width)
-                let indent = column.alignsRight ? width - TextWidth.of(fittedText) : 0
-                canvas.put(fittedText, role, column: area.column + place.column + indent, row: area.row + row)
-            }
-            let mark = sortMark(of: place.index)
-            put(TextWidth.cutEnd(place.title, width - mark.count) + mark, mark.isEmpty ? .header : .title, row: 0)
-            let hasRoomForWords = column.layout.isSpelled && longest(place.index) <= width
-            var texts = visibleItems.map { column.text($0, hasRoomForWords ? .max : width) }
-            if column.holdsText { texts = texts.map { shorten($0, width) } }
-            if column.isName || column.leads { texts = TextWidth.cutDistinct(texts, width) }
-            for (row, item) in visibleItems.enumerated() {
-                put(texts[row], isOld ? .stale : column.role(item), row: 1 + row)
-            }
+            drawColumn(at: place, visibleItems, in: area, isOld: isOld, &canvas)
         }
         if let selected, visibleItems.indices.contains(selected) { highlight(area.below(1 + selected).top(1), &canvas) }
         for place in places {
             let cells = Rect(column: area.column + place.column, row: area.row, columns: place.width, rows: area.rows)
             drawTrends(columns[place.index], visibleItems, in: cells, selected: selected, isOld: isOld, &canvas)
         }
+    }
+
+    /// Draws the header and the cells of one column of the table in `area`.
+    private func drawColumn(
+        at place: TableLayout.Place, _ items: [Item], in area: Rect, isOld: Bool, _ canvas: inout Canvas
+    ) {
+        let column = columns[place.index]
+        let width = place.width
+        func put(_ text: String, _ role: ThemeRole, row: Int) {
+            let fittedText = TextWidth.cutMiddle(text, width)
+            let indent = column.alignsRight ? width - TextWidth.of(fittedText) : 0
+            canvas.put(fittedText, role, column: area.column + place.column + indent, row: area.row + row)
+        }
+        let mark = sortMark(of: place.index)
+        put(TextWidth.cutEnd(place.title, width - mark.count) + mark, mark.isEmpty ? .header : .title, row: 0)
+        let texts = cellTexts(at: place, items)
+        for (row, item) in items.enumerated() {
+            put(texts[row], isOld ? .stale : column.role(item), row: 1 + row)
+        }
+    }
+
+    /// The text of each item in a column, abbreviated for the column's width.
+    private func cellTexts(at place: TableLayout.Place, _ items: [Item]) -> [String] {
+        let column = columns[place.index]
+        let width = place.width
+        let hasRoomForWords = column.layout.isSpelled && longest(place.index) <= width
+        var texts = items.map { column.text($0, hasRoomForWords ? .max : width) }
+        if column.holdsText { texts = texts.map { shorten($0, width) } }
+        if column.isName || column.leads { texts = TextWidth.cutDistinct(texts, width) }
+        return texts
     }
 
     /// The arrow after the title of the column that the items are sorted by; empty for any other column.

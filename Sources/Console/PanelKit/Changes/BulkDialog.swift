@@ -96,7 +96,10 @@ package struct BulkDialog: Sendable {
     private func age(at now: Duration) -> Duration? { listedAt.map { max(.zero, now - $0) } }
 
     /// Whether the figures are too old to base a decision on.
-    package func isOutdated(at now: Duration) -> Bool { age(at: now).map { $0 > BlastRadius.maxAge } ?? false }
+    package func isOutdated(at now: Duration) -> Bool {
+        guard let age = age(at: now) else { return false }
+        return age > BlastRadius.maxAge
+    }
 
     private var stops: [Focus] {
         (typingReason == nil ? [.cancel, .confirm] : [.cancel, .field, .confirm])
@@ -110,17 +113,9 @@ package struct BulkDialog: Sendable {
         case (.escape, _), (.control("c"), _): return .cancelled
         case (.enter, _) where !isPastDelay: return .stays
         case (.enter, .cancel): return .cancelled
-        case (.tab, _), (.down, _), (.right, .cancel): move(1)
-        case (.backTab, _), (.up, _), (.left, .confirm): move(-1)
-        case (" ", .option), (.enter, .option):
-            guard let other = alternative else { break }
-            // Swap the two variants, and discard the side effects and the typed number of the previous one.
-            alternative = variant
-            variant = other
-            keepsCopies.toggle()
-            ticket = nil
-            lookup = other.firstLookup
-            field = TextField()
+        case (.tab, _), (.down, _), (.right, .cancel): moveFocus(by: 1)
+        case (.backTab, _), (.up, _), (.left, .confirm): moveFocus(by: -1)
+        case (" ", .option), (.enter, .option): toggleCopies()
         case (.enter, _): return canConfirm ? .confirmed : .stays
         case ("y", _) where takesYes: return isPastDelay && canConfirm ? .confirmed : .stays
         case ("n", _) where takesYes: return .cancelled
@@ -134,7 +129,18 @@ package struct BulkDialog: Sendable {
         return .stays
     }
 
-    private mutating func move(_ step: Int) {
+    /// Swaps the two variants, and discards the side effects and the typed number of the previous one.
+    private mutating func toggleCopies() {
+        guard let other = alternative else { return }
+        alternative = variant
+        variant = other
+        keepsCopies.toggle()
+        ticket = nil
+        lookup = other.firstLookup
+        field = TextField()
+    }
+
+    private mutating func moveFocus(by step: Int) {
         let place = stops.firstIndex(of: focus) ?? 0
         focus = stops[(place + step + stops.count) % stops.count]
     }

@@ -124,21 +124,26 @@ package struct ConfirmDialog: Sendable {
             lookup = .known(radius)
             if isSwitched, case .option = focus { focus = .option(options.count - 1) }
             isSwitched = false
-            let previousReason = typingReason
-            switch radius.losesManyMessages {
-            case _ where radius.needsTypedName: typingReason = .always
-            case true?: typingReason = .manyMessages
-            case nil: typingReason = typingReason ?? .unknown
-            case false?: if typingReason == .unknown { typingReason = nil }
-            }
-            // The user pressed Tab before the object was read: focus the name, which must be typed first.
-            if previousReason == nil, typingReason != nil, focus == .confirm { focus = .name }
-            if typingReason == nil, focus == .name { focus = .cancel }
+            updateTypingReason(for: radius)
         case .failure(let error):
             lookup = .failed(error)
             focus = .cancel
             isSwitched = false
         }
+    }
+
+    /// Decides whether the name must be typed, and moves the focus if the name field appears or disappears.
+    private mutating func updateTypingReason(for radius: BlastRadius) {
+        let previousReason = typingReason
+        switch radius.losesManyMessages {
+        case _ where radius.needsTypedName: typingReason = .always
+        case true?: typingReason = .manyMessages
+        case nil: typingReason = typingReason ?? .unknown
+        case false?: if typingReason == .unknown { typingReason = nil }
+        }
+        // The user pressed Tab before the object was read: focus the name, which must be typed first.
+        if previousReason == nil, typingReason != nil, focus == .confirm { focus = .name }
+        if typingReason == nil, focus == .name { focus = .cancel }
     }
 
     /// Whether the object should be read again. If so, the request counts as in flight from then on.
@@ -160,8 +165,8 @@ package struct ConfirmDialog: Sendable {
         let isPastDelay = now - openedAt >= .confirmDelay
         switch (key, focus) {
         case (.escape, _), (.control("c"), _): return .cancelled
-        case (.tab, _), (.down, _): move(1)
-        case (.backTab, _), (.up, _): move(-1)
+        case (.tab, _), (.down, _): moveFocus(by: 1)
+        case (.backTab, _), (.up, _): moveFocus(by: -1)
         case (.enter, .cancel), (.enter, .confirm), (.enter, .name):
             guard isPastDelay else { return .stays }
             if focus == .cancel { return .cancelled }
@@ -174,32 +179,35 @@ package struct ConfirmDialog: Sendable {
         case (.character, .cancel) where stops.contains(.name) && isPastDelay:
             focus = .name
             typedName.handle(key)
-        case (.right, .cancel), (.left, .confirm): move(focus == .cancel ? 1 : -1)
+        case (.right, .cancel), (.left, .confirm): moveFocus(by: focus == .cancel ? 1 : -1)
         case (" ", .cancel), (" ", .confirm):
             guard let index = copyOption else { break }
             focus = .option(index)
             return press(key, at: now)
-        case (" ", .option(let index)), (.enter, .option(let index)):
-            guard options.indices.contains(index) else { break }
-            let option = options[index]
-            mutation = option.toggled()
-            if option.isCondition { break }
-            // The option alters what the change does, so discard what was read and read the object again.
-            lookup = .pending
-            typingReason = nil
-            typedName = TextField()
-            focus = .option(0)
-            isSwitched = true
-            isReadingAgain = false
+        case (" ", .option(let index)), (.enter, .option(let index)): toggleOption(at: index)
         default: break
         }
         return .stays
     }
 
+    private mutating func toggleOption(at index: Int) {
+        guard options.indices.contains(index) else { return }
+        let option = options[index]
+        mutation = option.toggled()
+        if option.isCondition { return }
+        // The option alters what the change does, so discard what was read and read the object again.
+        lookup = .pending
+        typingReason = nil
+        typedName = TextField()
+        focus = .option(0)
+        isSwitched = true
+        isReadingAgain = false
+    }
+
     /// Refuses a pasted text.
     package mutating func paste(_ line: String) { refusedPaste = true }
 
-    private mutating func move(_ step: Int) {
+    private mutating func moveFocus(by step: Int) {
         let stops = stops
         let place = stops.firstIndex(of: focus) ?? 0
         focus = stops[(place + step + stops.count) % stops.count]

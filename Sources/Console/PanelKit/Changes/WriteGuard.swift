@@ -20,10 +20,10 @@ package struct WriteGuard: Hashable, Sendable {
     package func refusal(at now: Duration) -> String? {
         if let readOnlyContext { return "\(readOnlyContext) is read-only (read_only in config.yaml)" }
         if isReadOnly { return "this console is read-only (--read-only)" }
-        if lock.isClosed(at: now) { return "\(lock.name) is locked; \(opening)" }
+        if lock.isClosed(at: now) { return "\(lock.name) is locked; \(unlockHint)" }
         return nil
     }
 
     /// How the user opens the lock.
-    private var opening: String { ":unlock \(lock.name) unlocks it for \(Figures.age(Lock.openTime))" }
+    private var unlockHint: String { ":unlock \(lock.name) unlocks it for \(Figures.age(Lock.openTime))" }
 }

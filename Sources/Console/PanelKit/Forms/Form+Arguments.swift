@@ -15,28 +15,41 @@ extension Form {
         var arguments: [String: JSONValue] = [:]
         var rest = text.drop { $0 == " " }
         while !rest.isEmpty {
-            let name = String(rest.prefix { $0 != "=" && $0 != " " })
-            guard !name.isEmpty, rest.dropFirst(name.count).first == "=" else {
-                throw Problem(field, "'\(rest.prefix { $0 != " " })' is not name=value")
-            }
-            guard name.utf8.count <= maxNameBytes else {
-                throw Problem(field, "a name is limited to \(maxNameBytes) bytes")
-            }
+            let name = try argumentName(startOf: rest, field: field)
             guard arguments[name] == nil else { throw Problem(field, "\(name) appears twice") }
             rest = rest.dropFirst(name.count + 1)
             let valueText = String(firstValue(of: rest))
             rest = rest.dropFirst(valueText.count).drop { $0 == " " }
-            let kind = known.kinds[name]
-            guard let value = value(valueText, isText: kind?.isText == true) else {
-                throw Problem(field, "\(name): \(valueText) is not valid JSON")
-            }
-            if let refusal = kind?.refusal(of: value) { throw Problem(field, "\(name): '\(valueText)' is \(refusal)") }
-            if kind == nil, let suggestion = known.meant(by: name, value: value) {
-                throw Problem(field, "unknown name \(name). Did you mean \(suggestion)?")
-            }
-            arguments[name] = value
+            arguments[name] = try checkedValue(valueText, of: name, field: field, known: known)
         }
         return arguments
+    }
+
+    /// The name of the `name=value` pair with which `text` begins.
+    private static func argumentName(startOf text: Substring, field: FieldKey) throws(Problem) -> String {
+        let name = String(text.prefix { $0 != "=" && $0 != " " })
+        guard !name.isEmpty, text.dropFirst(name.count).first == "=" else {
+            throw Problem(field, "'\(text.prefix { $0 != " " })' is not name=value")
+        }
+        guard name.utf8.count <= maxNameBytes else {
+            throw Problem(field, "a name is limited to \(maxNameBytes) bytes")
+        }
+        return name
+    }
+
+    /// Parses an argument's value. Throws if it does not suit a known name, or if the name looks like a typo.
+    private static func checkedValue(_ valueText: String, of name: String, field: FieldKey, known: KnownSettings)
+        throws(Problem) -> JSONValue
+    {
+        let kind = known.kinds[name]
+        guard let value = value(valueText, isText: kind?.isText == true) else {
+            throw Problem(field, "\(name): \(valueText) is not valid JSON")
+        }
+        if let refusal = kind?.refusal(of: value) { throw Problem(field, "\(name): '\(valueText)' is \(refusal)") }
+        if kind == nil, let suggestion = known.meant(by: name, value: value) {
+            throw Problem(field, "unknown name \(name). Did you mean \(suggestion)?")
+        }
+        return value
     }
 
     /// Checks that the file field names a file. `-`, which means standard input or output in a shell, is rejected.
@@ -61,7 +74,10 @@ extension Form {
         }.joined(separator: " ")
     }
 
-    private static func isJSON(_ text: some StringProtocol) -> Bool { text.first.map("\"[{".contains) == true }
+    private static func isJSON(_ text: some StringProtocol) -> Bool {
+        guard let first = text.first else { return false }
+        return "\"[{".contains(first)
+    }
 
     /// The text up to the first space that is not inside of a JSON value.
     private static func firstValue(of text: Substring) -> Substring {

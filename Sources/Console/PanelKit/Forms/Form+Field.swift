@@ -137,14 +137,11 @@ extension Form {
         /// Handles a key that edits the text, changes the choice or toggles the flag.
         package mutating func press(_ key: Key) {
             switch value {
-            case .text where key == .control("p") && !earlier.isEmpty:
-                // Keep the typed text in the cycle, so that the user can return to it.
-                earlier += text.isEmpty ? [] : [text]
-                value = .text(TextField(text: earlier.removeFirst(), maximumLength: Self.maxText, takesLines: true))
+            case .text where key == .control("p") && !earlier.isEmpty: recallEarlierText()
             case .text(var field):
                 if case .character = key, isSuggestion { field = TextField(maximumLength: Self.maxText) }
                 field.handle(key)
-                edited(field)
+                storeEdit(field)
             case .choice(let choices, let index):
                 let step =
                     switch key {
@@ -159,15 +156,21 @@ extension Form {
             }
         }
 
+        private mutating func recallEarlierText() {
+            // Keep the typed text in the cycle, so that the user can return to it.
+            earlier += text.isEmpty ? [] : [text]
+            value = .text(TextField(text: earlier.removeFirst(), maximumLength: Self.maxText, takesLines: true))
+        }
+
         /// Inserts a pasted text.
         package mutating func paste(_ text: String) {
             guard case .text(var field) = value else { return }
             if isSuggestion { field = TextField(maximumLength: Self.maxText) }
             field.insert(text)
-            edited(field)
+            storeEdit(field)
         }
 
-        private mutating func edited(_ field: TextField) {
+        private mutating func storeEdit(_ field: TextField) {
             value = .text(field)
             isSuggestion = false
             stem = nil

@@ -77,12 +77,17 @@ extension Form {
             lines.append(.text(TextWidth.cutEnd("→ " + completions.prefix(width).joined(separator: "  "), width), .key))
         }
         // Pad to the height of the tallest notes of any field, so that the dialog keeps its size when the focus moves.
+        let paddingCount = max(0, tallestNotesHeight(width: width) - lines.count)
+        return [.empty] + lines + Array(repeating: .empty, count: paddingCount)
+    }
+
+    /// The most lines that the hint and the completions of any field take.
+    private func tallestNotesHeight(width: Int) -> Int {
         let noteHeights = fields.map { field in
             let hintLineCount = field.hint.map { TextWidth.wrap($0, width).count } ?? 0
             let completionLineCount = field.names == nil ? 0 : 1
             return hintLineCount + completionLineCount
         }
-        let paddingCount = max(0, (noteHeights.max() ?? 0) - lines.count)
-        return [.empty] + lines + Array(repeating: .empty, count: paddingCount)
+        return noteHeights.max() ?? 0
     }
 }

@@ -50,7 +50,7 @@ package struct Form: Sendable {
         self.fields = fields
         openedAt = now
         make = sequel
-        follow()
+        updateDerivedChoices()
     }
 
     /// A copy of the form with ``usesAMQP`` set.
@@ -108,7 +108,7 @@ package struct Form: Sendable {
         case .escape, .control("c"): return .cancelled
         case .tab, .down: focus = (focus + 1) % controlCount
         case .backTab, .up: focus = (focus - 1 + controlCount) % controlCount
-        case .enter: return enter(at: now)
+        case .enter: return pressEnter(at: now)
         case .left where focus == submit: focus = cancel
         case .right where focus == cancel: focus = submit
         case .right where !completions(monitor).isEmpty:
@@ -116,17 +116,17 @@ package struct Form: Sendable {
             fields[focus].complete(completions)
         default: if focused != nil { fields[focus].press(key) }
         }
-        follow()
+        updateDerivedChoices()
         return .stays
     }
 
     /// Updates the choices that are derived from other fields.
-    private mutating func follow() {
+    private mutating func updateDerivedChoices() {
         let currentFields = fields
         for index in fields.indices { fields[index].follow(currentFields) }
     }
 
-    private mutating func enter(at now: Duration) -> Outcome {
+    private mutating func pressEnter(at now: Duration) -> Outcome {
         if focus == cancel { return .cancelled }
         wasTried = true
         do throws(Problem) {
@@ -142,7 +142,7 @@ package struct Form: Sendable {
     /// Inserts a pasted text if a text field is focused.
     package mutating func paste(_ text: String) {
         if focused != nil { fields[focus].paste(text) }
-        follow()
+        updateDerivedChoices()
     }
 
     /// A copy of the form to show again after the broker has rejected it. The focus moves to a field, so that a
@@ -153,9 +153,10 @@ package struct Form: Sendable {
         form.openedAt = now
         // The broker's reason often names the argument that it rejected, so focus the field that has that argument.
         func hasRejectedArgument(_ field: Field) -> Bool {
+            guard let reason else { return false }
             let arguments = field.text.split(separator: " ").filter { $0.contains("=") }
             let names = arguments.map { argument in argument.prefix { $0 != "=" } }
-            return names.contains { reason?.contains($0) == true }
+            return names.contains { reason.contains($0) }
         }
         form.focus = fields.lastIndex(where: hasRejectedArgument) ?? 0
         return form

@@ -8,6 +8,10 @@ extension ObjectDetail {
     private static let maxColumns = 4
     /// Blanks between two columns.
     static let columnGap = 3
+    private static let minWrapWidth = 10
+    private static let maxWrappedLines = 40
+    /// A column may be this many rows taller than an even share, so that it can end between two sections.
+    private static let maxExtraRows = 6
 
     /// Adds a sentence, which ``wrapped(to:)`` breaks into lines.
     package mutating func add(paragraph text: String, _ role: ThemeRole = .text) {
@@ -22,14 +26,18 @@ extension ObjectDetail {
             switch line {
             // A row without a space is a name, and a row with two spaces in succession belongs to a table.
             case .row(let text, let role, nil) where text.contains(" ") && !text.contains("  "):
-                return TextWidth.wrap(text, max(10, width - 2), limit: 40).map { .row($0, role, nil) }
+                return Self.wrap(text, to: width - 2).map { .row($0, role, nil) }
             case .figure(let label, let value, let role) where value.contains(" "):
-                return TextWidth.wrap(value, max(10, width - Self.labelWidth - 2), limit: 40).enumerated()
+                return Self.wrap(value, to: width - Self.labelWidth - 2).enumerated()
                     .map { .figure($0 == 0 ? label : "", $1, role) }
             default: return [line]
             }
         }
         return detail
+    }
+
+    private static func wrap(_ text: String, to width: Int) -> [String] {
+        TextWidth.wrap(text, max(minWrapWidth, width), limit: maxWrappedLines)
     }
 
     /// How many columns of lines fit side by side without truncating any line.
@@ -44,12 +52,14 @@ extension ObjectDetail {
     package func columns(width: Int, maxRows: Int) -> [Range<Int>] {
         let count = columnCount(width: width)
         let evenShare = max(1, (lines.count + count - 1) / count)
+        let firstHeight = max(1, min(evenShare, maxRows))
+        let lastHeight = min(maxRows, evenShare + Self.maxExtraRows)
         // A blank line at a column break takes no row, so fewer rows than an even share may be enough.
-        for height in stride(from: max(1, min(evenShare, maxRows)), through: min(maxRows, evenShare + 6), by: 1) {
+        for height in stride(from: firstHeight, through: lastHeight, by: 1) {
             let columns = columnsOfParts(height: height)
             if columns.count <= count { return columns }
         }
-        return Self.columns(of: lines.indices, height: max(1, min(evenShare, maxRows)), count: count)
+        return Self.columns(of: lines.indices, height: firstHeight, count: count)
     }
 
     /// Splits a range of lines into at most `count` columns of `height` lines. Lines that do not fit are left out.

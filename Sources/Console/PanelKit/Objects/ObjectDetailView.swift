@@ -3,17 +3,20 @@ package import WarrenTerminal
 
 /// Draws everything that is known of one object, a screen at a time, and its charts below.
 package enum ObjectDetailView {
+    /// A box has an upper and a lower border.
+    private static let borderRows = 2
+    /// A box has a border and a blank column on each side.
+    private static let borderColumns = 4
+    /// From this height on, a panel reserves rows for the charts.
+    private static let minRowsToReserveCharts = 24
+
     package static func draw(_ ref: ObjectRef, _ state: any PanelContext, _ canvas: inout Canvas) {
         let panelArea = Rect(canvas.size)
         let detail = state.openDetail
         var box = TitledBox("\(ref.noun) \(detail?.title ?? ref.name)", isFocused: true)
         guard let detail else {
-            let isLoading = state.list.listing?.freshness(state).sampledAt == nil
-            let notFoundText = "Not found, or hidden from this user. \(state.keyName(of: .back)) goes back."
             box.drawBorder(in: panelArea, &canvas)
-            let words = RowDescription(text: state.problem ?? (isLoading ? "Loading …" : notFoundText), role: .dim)
-            words.draw(in: TitledBox.inside(panelArea), &canvas)
-            return
+            return missingDetailText(state).draw(in: TitledBox.inside(panelArea), &canvas)
         }
         var charts = state.charts(of: ref)
         var boxArea = panelArea.top(boxHeight(detail, hasCharts: !charts.isEmpty, canvas.size))
@@ -25,13 +28,7 @@ package enum ObjectDetailView {
             charts = []
         }
         let inside = TitledBox.inside(boxArea)
-        let columnCount = detail.columnCount(width: inside.columns)
-        var columns = detail.columns(width: inside.columns, maxRows: inside.rows)
-        if detail.lines.count > inside.rows * columnCount {
-            let top = state.list.detail.top(height: inside.rows * columnCount, count: detail.lines.count)
-            columns = ObjectDetail.columns(
-                of: top..<detail.lines.count, height: max(1, inside.rows), count: columnCount)
-        }
+        let columns = visibleColumns(of: detail, in: inside, cursor: state.list.detail)
         let hiddenCount = detail.lines.count - (columns.last?.upperBound ?? 0)
         if hiddenCount > 0 {
             box.note = "\(hiddenCount) more"
@@ -40,6 +37,22 @@ package enum ObjectDetailView {
         box.drawBorder(in: boxArea, &canvas)
         draw(detail, columns, selected: state.isSnapshot ? nil : state.list.detail.line, state, in: inside, &canvas)
         TimeChart.draw(charts, state, in: panelArea.below(boxArea.rows), &canvas)
+    }
+
+    /// Says why the open object has no detail.
+    private static func missingDetailText(_ state: any PanelContext) -> RowDescription {
+        let isLoading = state.list.listing?.freshness(state).sampledAt == nil
+        let notFoundText = "Not found, or hidden from this user. \(state.keyName(of: .back)) goes back."
+        return RowDescription(text: state.problem ?? (isLoading ? "Loading …" : notFoundText), role: .dim)
+    }
+
+    /// The indices of the lines in each column. A detail that does not fit is scrolled to the cursor.
+    private static func visibleColumns(of detail: ObjectDetail, in area: Rect, cursor: DetailCursor) -> [Range<Int>] {
+        let columnCount = detail.columnCount(width: area.columns)
+        let capacity = area.rows * columnCount
+        guard detail.lines.count > capacity else { return detail.columns(width: area.columns, maxRows: area.rows) }
+        let top = cursor.top(height: capacity, count: detail.lines.count)
+        return ObjectDetail.columns(of: top..<detail.lines.count, height: max(1, area.rows), count: columnCount)
     }
 
     /// Draws lines of a detail in columns.
@@ -90,21 +103,22 @@ package enum ObjectDetailView {
     /// least a quarter of the height, and on a short panel only the rows that the lines do not need.
     private static func boxHeight(_ detail: ObjectDetail, hasCharts: Bool, _ size: Size) -> Int {
         guard hasCharts else { return size.rows }
-        let maxHeight = size.rows < 24 ? size.rows : size.rows - size.rows / 4
+        let maxHeight = size.rows < minRowsToReserveCharts ? size.rows : size.rows - size.rows / 4
         let neededHeight = neededRows(detail, in: Size(columns: size.columns, rows: maxHeight))
         return size.rows - neededHeight < TimeChart.minRows ? size.rows : neededHeight
     }
 
     /// The height of a box, including its border, that shows as many lines of the detail as fit in `size`.
     private static func neededRows(_ detail: ObjectDetail, in size: Size) -> Int {
-        2 + (detail.columns(width: size.columns - 4, maxRows: size.rows - 2).map(\.count).max() ?? 1)
+        let columns = detail.columns(width: size.columns - borderColumns, maxRows: size.rows - borderRows)
+        return borderRows + (columns.map(\.count).max() ?? 1)
     }
 
     /// How many lines of the open object a screen shows.
     package static func height(_ state: any PanelContext) -> Int {
         guard let ref = state.list.opened, let detail = state.openDetail else { return 1 }
         let hasCharts = !state.charts(of: ref).isEmpty
-        let rows = boxHeight(detail, hasCharts: hasCharts, state.panelSize) - 2
-        return max(1, rows) * detail.columnCount(width: state.panelSize.columns - 4)
+        let rows = boxHeight(detail, hasCharts: hasCharts, state.panelSize) - borderRows
+        return max(1, rows) * detail.columnCount(width: state.panelSize.columns - borderColumns)
     }
 }

@@ -1,4 +1,5 @@
 package import WarrenConsoleKit
+import WarrenMonitor
 
 /// The state of a panel's list: its rows, the selection, the marks, the filter, the sort order and the open object.
 ///
@@ -80,20 +81,11 @@ package struct ObjectList: Sendable {
         // Freezing applies only while the monitor still has the list. After that the rows are cleared, even if a dialog
         // is open.
         if frozen, listing.scope(state) != nil {
-            let freshRows = Dictionary(loaded.map { ($0.ref, $0) }, uniquingKeysWith: { first, _ in first })
-            rows = rows.map { freshRows[$0.ref] ?? $0 }
+            refreshRowsInPlace()
         } else {
             (rows, filterError) = listing.passing(loaded, preview ?? filter)
-            listing.arranger.arrange(&rows, &order, listing, state.monitor)
-            let hasDefaultOrder = order == nil || order == listing.firstOrder
-            if hasDefaultOrder, rows.contains(where: \.comesLast) {
-                rows = rows.filter { !$0.comesLast } + rows.filter(\.comesLast)
-            }
-            // Urgent rows come first, in every sort order.
-            if problemsOnly {
-                let urgentRows = rows.filter(\.isUrgent).sorted { $0.role == .critical && $1.role != .critical }
-                rows = urgentRows + rows.filter { $0.isProblem && !$0.isUrgent }
-            }
+            sortRows(listing, state.monitor)
+            if problemsOnly { keepOnlyProblems() }
             // Unmark the objects that are no longer listed. Otherwise an action would affect objects that the user
             // cannot see.
             if !marks.isEmpty { marks.formIntersection(rows.map(\.ref)) }
@@ -103,11 +95,32 @@ package struct ObjectList: Sendable {
             totals = listing.totals(rows)
             longestCells = Table.longestCells(of: rows, in: listing.columns)
         }
-        settleSelection()
+        restoreSelection()
         if !frozen, let awaited, let row = rows.firstIndex(where: { $0.ref == awaited }) { select(row: row) }
     }
 
-    private mutating func settleSelection() {
+    /// Updates the values of the rows, without adding, removing or moving any.
+    private mutating func refreshRowsInPlace() {
+        let freshRows = Dictionary(loaded.map { ($0.ref, $0) }, uniquingKeysWith: { first, _ in first })
+        rows = rows.map { freshRows[$0.ref] ?? $0 }
+    }
+
+    private mutating func sortRows(_ listing: Listing, _ monitor: MonitorState) {
+        listing.arranger.arrange(&rows, &order, listing, monitor)
+        let hasDefaultOrder = order == nil || order == listing.firstOrder
+        if hasDefaultOrder, rows.contains(where: \.comesLast) {
+            rows = rows.filter { !$0.comesLast } + rows.filter(\.comesLast)
+        }
+    }
+
+    /// Removes the rows that need no attention. Urgent rows come first, in every sort order.
+    private mutating func keepOnlyProblems() {
+        let urgentRows = rows.filter(\.isUrgent).sorted { $0.role == .critical && $1.role != .critical }
+        rows = urgentRows + rows.filter { $0.isProblem && !$0.isUrgent }
+    }
+
+    /// Finds the selected object among the new rows. If it is gone, or another page has arrived, selects another row.
+    private mutating func restoreSelection() {
         switch landing {
         case .first: cursor = 0
         case .last: cursor = rows.count - 1

@@ -19,7 +19,8 @@ package enum ObjectListView {
         guard let area = layout.preview, let row = list.selectedRow else { return }
         let name = listing.columns.first(where: \.isName)?.text(row, .max) ?? row.ref.name
         let preview = area.rows > Preview.sentenceRows ? panel.preview(row.ref, state) : Preview()
-        preview.draw(row.ref, name, words: problem(listing, state) ?? listing.words(state), state, in: area, &canvas)
+        preview.draw(
+            row.ref, name, words: endpointProblem(listing, state) ?? listing.words(state), state, in: area, &canvas)
     }
 
     // MARK: Border
@@ -33,24 +34,37 @@ package enum ObjectListView {
         TitledBox(title, isFocused: true).drawBorder(in: box, &canvas)
         if let field = state.typedFilter { return drawFilter(field, listing, state, in: box, &canvas) }
         guard let scope else { return }
+        drawTitleParts(titleParts(listing, scope, state), inBorderOf: box, &canvas)
+        guard !list.totals.isEmpty else { return }
+        let totals = listing.arranger.totals(state) ?? (scope.isWhole ? "" : "this page: ") + list.totals
+        canvas.putInCorner([totals], .text, of: box)
+    }
+
+    /// How many objects are listed, and what restricts or marks them.
+    private static func titleParts(_ listing: Listing, _ scope: ListScope, _ state: any PanelContext) -> [(
+        String, ThemeRole
+    )] {
+        let list = state.list
         var parts = listing.arranger.summary(scope, state)
         if let error = filterError(list.filter, state) { parts = [("not filtered: \(error)", .critical)] }
         if list.window.keepsRowInPlace { parts.append(("row kept in place", .dim)) }
         if !list.marks.isEmpty { parts.append(("\(list.marks.count) marked", .badge)) }
         if list.problemsOnly { parts.append((scope.isWhole ? "only problems" : "only problems on this page", .badge)) }
         if !list.rows.isEmpty, let hidden = state.monitor.hidden(from: list.panel) { parts.append((hidden, .warning)) }
-        // The parts that do not fit in the upper border move to the lower border.
+        return parts
+    }
+
+    /// Writes the parts into the upper border. Those that do not fit move to the lower border.
+    private static func drawTitleParts(_ parts: [(String, ThemeRole)], inBorderOf box: Rect, _ canvas: inout Canvas) {
+        // A corner and a dash take two columns on each side, and each part has a space on each side.
         var widthLeft = box.columns - 4
-        let fittingCount = parts.prefix { part in
-            widthLeft -= TextWidth.of(part.0) + 2
+        let fittingCount = parts.prefix { text, _ in
+            widthLeft -= TextWidth.of(text) + 2
             return widthLeft >= 0
         }.count
         let upperCount = max(1, fittingCount)
         canvas.putInBorder(Array(parts.prefix(upperCount)), column: 2, row: box.row, of: box)
         canvas.putInBorder(Array(parts.dropFirst(upperCount)), column: 2, row: box.endRow - 1, of: box)
-        guard !list.totals.isEmpty else { return }
-        let totals = listing.arranger.totals(state) ?? (scope.isWhole ? "" : "this page: ") + list.totals
-        canvas.putInCorner([totals], .text, of: box)
     }
 
     /// The error from applying a filter to the loaded rows. For queues, the monitor also applies the filter to those
@@ -100,7 +114,7 @@ package enum ObjectListView {
         let words = RowDescription(text: emptyText(listing, state), role: .dim)
         words.draw(in: area, &canvas)
         let rest = area.below(words.lines(width: area.columns, limit: area.rows).count)
-        (problem(listing, state) ?? listing.words(state))?.draw(in: rest, &canvas)
+        (endpointProblem(listing, state) ?? listing.words(state))?.draw(in: rest, &canvas)
     }
 
     private static func emptyText(_ listing: Listing, _ state: any PanelContext) -> String {
@@ -131,7 +145,7 @@ package enum ObjectListView {
     }
 
     /// The problem of the endpoint, which replaces the explanation of the selected row.
-    private static func problem(_ listing: Listing, _ state: any PanelContext) -> RowDescription? {
+    private static func endpointProblem(_ listing: Listing, _ state: any PanelContext) -> RowDescription? {
         (state.problem ?? listing.freshness(state).error?.message).map { RowDescription(text: $0, role: .critical) }
     }
 }

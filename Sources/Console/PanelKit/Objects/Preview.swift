@@ -31,65 +31,125 @@ package struct Preview {
     static let sentenceRows = 4
     /// The minimum width of the detail's box when an ``Aside`` is drawn beside it.
     private static let minWidth = 76
+    /// A box has an upper and a lower border.
+    private static let borderRows = 2
+    /// A box has a border and a blank column on each side.
+    private static let borderColumns = 4
+    private static let minBoxRows = borderRows + 1
+    private static let maxSentenceLines = 4
 
+    /// The room for the detail's box and the charts, after the aside has taken its own.
+    private struct Placement {
+        var area: Rect
+        var boxWidth: Int
+        /// The aside, if it stands beside the box. It is drawn last, because it is as tall as the box.
+        var asideAtRight: Aside?
+
+        var minBoxRows: Int { asideAtRight?.size.rows ?? 0 }
+    }
+
+    /// The text in the box, wrapped to its width: the row's description, and the detail below it.
+    private struct Content {
+        let sentence: [String]
+        let sentenceRole: ThemeRole
+        let detail: ObjectDetail
+        let detailRows: Int
+
+        /// The blank row between the sentence and the detail, if there are both.
+        var gap: Int { sentence.isEmpty || detailRows == 0 ? 0 : 1 }
+        /// The height of a box that shows everything.
+        var neededRows: Int { Preview.borderRows + sentence.count + gap + detailRows }
+    }
+
+    /// Draws the box with the row's description and detail. Charts and related objects get the rows that are left.
     package func draw(
         _ ref: ObjectRef, _ name: String, words: RowDescription?, _ state: any PanelContext, in area: Rect,
         _ canvas: inout Canvas
     ) {
-        var remainingArea = area
-        var width = area.columns
-        var minRows = 0
-        var asideAtRight: Aside?
-        if let aside, area.columns - aside.size.columns >= Self.minWidth, area.rows >= aside.size.rows {
-            asideAtRight = aside
-            width = area.columns - aside.size.columns
-            minRows = aside.size.rows
-        } else if let aside, area.rows - aside.size.rows >= Self.sentenceRows {
-            remainingArea = area.top(area.rows - aside.size.rows)
-            aside.draw(area.below(remainingArea.rows), &canvas)
-        }
-        let wrappedDetail = detail?.wrapped(to: width - 4) ?? ObjectDetail()
-        var sentence = words?.lines(width: width - 4, limit: min(4, remainingArea.rows - 2)) ?? []
+        var placement = placeAside(in: area, &canvas)
         var charts = charts.filter(\.hasValues)
-        // Charts may take the lower half of the area.
-        let visibleSize = Size(
-            columns: width - 4, rows: (charts.isEmpty ? remainingArea.rows : remainingArea.rows / 2) - 2)
-        if let words, wrappedDetail.says(words.text, within: visibleSize) { sentence = [] }
+        let content = content(words: words, placement, hasCharts: !charts.isEmpty)
 
-        let detailRows = wrappedDetail.columns(width: width - 4, maxRows: remainingArea.rows).map(\.count).max() ?? 0
-        let gap = sentence.isEmpty || detailRows == 0 ? 0 : 1
-        let neededRows = 2 + sentence.count + gap + detailRows
-        let spareRows = remainingArea.rows - max(minRows, neededRows)
+        // On a tall screen, rows that even the charts cannot use go to related objects, which then include the charts.
+        let wantedRows = max(placement.minBoxRows, content.neededRows)
+        let spareRows = placement.area.rows - wantedRows
         if state.isTall, spareRows > (charts.isEmpty ? 0 : TimeChart.maxRows) {
-            remainingArea = RelatedObjects.fill(remainingArea, under: max(minRows, 3, neededRows), state, &canvas) {
+            placement.area = RelatedObjects.fill(
+                placement.area, under: max(wantedRows, Self.minBoxRows), state, &canvas
+            ) {
                 state.relatedObjects(of: ref).with(charts)
             }
             charts = []
         }
-        // Charts get the rows that the lines do not need. If the detail is long, they get half of the area, or a
-        // quarter of a tall one.
-        let maxRows =
-            state.isTall ? remainingArea.rows - max(TimeChart.minRows, remainingArea.rows / 4) : remainingArea.rows / 2
-        var height = max(minRows, 3, 2 + sentence.count, min(neededRows, maxRows))
-        if charts.isEmpty || remainingArea.rows - height < TimeChart.minRows { height = remainingArea.rows }
-        TimeChart.draw(charts, state, in: remainingArea.below(height), &canvas)
-        asideAtRight?.draw(
-            Rect(column: width, row: remainingArea.row, columns: area.columns - width, rows: height), &canvas)
 
-        let box = Rect(column: remainingArea.column, row: remainingArea.row, columns: width, rows: height)
-        let inside = TitledBox.inside(box)
-        for (row, text) in zip(inside.row..., sentence) {
-            canvas.put(text, words?.role ?? .text, column: inside.column, row: row)
+        let rest = placement.area
+        let height = charts.isEmpty ? rest.rows : Self.boxHeightAboveCharts(content, placement, isTall: state.isTall)
+        let box = Rect(column: rest.column, row: rest.row, columns: placement.boxWidth, rows: height)
+        TimeChart.draw(charts, state, in: rest.below(height), &canvas)
+        placement.asideAtRight?.draw(
+            Rect(column: placement.boxWidth, row: rest.row, columns: area.columns - placement.boxWidth, rows: height),
+            &canvas)
+        drawBox(content, title: detail?.title ?? name, state, in: box, &canvas)
+    }
+
+    /// Reserves room for the aside at the right. If the area is too narrow for that, draws the aside at the bottom.
+    private func placeAside(in area: Rect, _ canvas: inout Canvas) -> Placement {
+        var placement = Placement(area: area, boxWidth: area.columns)
+        guard let aside else { return placement }
+        if area.columns - aside.size.columns >= Self.minWidth, area.rows >= aside.size.rows {
+            placement.asideAtRight = aside
+            placement.boxWidth = area.columns - aside.size.columns
+        } else if area.rows - aside.size.rows >= Self.sentenceRows {
+            placement.area = area.top(area.rows - aside.size.rows)
+            aside.draw(area.below(placement.area.rows), &canvas)
         }
-        let hiddenCount = draw(
-            wrappedDetail, state, in: inside.below(sentence.count + (height >= neededRows ? gap : 0)), &canvas)
+        return placement
+    }
+
+    /// Wraps the description and the detail. The description is left out if the visible detail says the same.
+    private func content(words: RowDescription?, _ placement: Placement, hasCharts: Bool) -> Content {
+        let rows = placement.area.rows
+        let textWidth = placement.boxWidth - Self.borderColumns
+        let wrappedDetail = detail?.wrapped(to: textWidth) ?? ObjectDetail()
+        // Charts may take the lower half of the area.
+        let visibleSize = Size(columns: textWidth, rows: (hasCharts ? rows / 2 : rows) - Self.borderRows)
+        var sentence: [String] = []
+        if let words, !wrappedDetail.repeats(words.text, within: visibleSize) {
+            sentence = words.lines(width: textWidth, limit: min(Self.maxSentenceLines, rows - Self.borderRows))
+        }
+        let detailRows = wrappedDetail.columns(width: textWidth, maxRows: rows).map(\.count).max() ?? 0
+        return Content(
+            sentence: sentence, sentenceRole: words?.role ?? .text, detail: wrappedDetail, detailRows: detailRows)
+    }
+
+    /// The height of the box if there are charts. Even a long detail leaves them half of the area, or a quarter of a
+    /// tall one. If that is too little for a chart, the box takes the whole area.
+    private static func boxHeightAboveCharts(_ content: Content, _ placement: Placement, isTall: Bool) -> Int {
+        let rows = placement.area.rows
+        let maxHeight = isTall ? rows - max(TimeChart.minRows, rows / 4) : rows / 2
+        let minHeight = max(placement.minBoxRows, minBoxRows, borderRows + content.sentence.count)
+        let height = max(minHeight, min(content.neededRows, maxHeight))
+        return rows - height < TimeChart.minRows ? rows : height
+    }
+
+    /// Draws the sentence, the detail, and a border that says how many lines did not fit.
+    private func drawBox(
+        _ content: Content, title: String, _ state: any PanelContext, in box: Rect, _ canvas: inout Canvas
+    ) {
+        let inside = TitledBox.inside(box)
+        for (row, text) in zip(inside.row..., content.sentence) {
+            canvas.put(text, content.sentenceRole, column: inside.column, row: row)
+        }
+        let gap = box.rows >= content.neededRows ? content.gap : 0
+        let hiddenCount = drawDetail(content.detail, state, in: inside.below(content.sentence.count + gap), &canvas)
         let moreHint = "\(state.keyName(of: .open)) shows \(hiddenCount) more \(hiddenCount == 1 ? "line" : "lines")"
-        TitledBox(detail?.title ?? name, note: hiddenCount > 0 && !state.isSnapshot ? moreHint : nil)
-            .drawBorder(in: box, &canvas)
+        TitledBox(title, note: hiddenCount > 0 && !state.isSnapshot ? moreHint : nil).drawBorder(in: box, &canvas)
     }
 
     /// Draws the lines that fit, and returns how many do not.
-    private func draw(_ detail: ObjectDetail, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas) -> Int {
+    private func drawDetail(_ detail: ObjectDetail, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas)
+        -> Int
+    {
         guard area.rows > 0 else { return detail.lines.count }
         var columns =
             showsEnd
@@ -108,7 +168,7 @@ package struct Preview {
 extension ObjectDetail {
     /// Whether the lines that fit in `size` already contain every sentence of a row's description. If so, the preview
     /// leaves out the description.
-    fileprivate func says(_ description: String, within size: Size) -> Bool {
+    fileprivate func repeats(_ description: String, within size: Size) -> Bool {
         let text = lines.prefix(max(0, size.rows)).filter { $0.width <= size.columns }
             .compactMap { if case .row(let text, _, _) = $0 { text } else { nil } }
             .joined(separator: " ").lowercased()

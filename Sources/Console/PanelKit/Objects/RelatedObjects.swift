@@ -34,11 +34,11 @@ package struct RelatedObjects {
         }
 
         /// The height that shows all items, including the border and the column titles.
-        fileprivate var wantedRows: Int { Self.frame + count }
-        private static let frame = 3
+        fileprivate var wantedRows: Int { Self.borderAndTitleRows + count }
+        private static let borderAndTitleRows = 3
 
         fileprivate func draw(in area: Rect, isOld: Bool, _ canvas: inout Canvas) {
-            TitledBox(title, count: count == 0 ? nil : Figures.part(area.rows - Self.frame, of: count))
+            TitledBox(title, count: count == 0 ? nil : Figures.part(area.rows - Self.borderAndTitleRows, of: count))
                 .drawBorder(in: area, &canvas)
             drawRows(area, isOld, &canvas)
         }
@@ -67,18 +67,23 @@ package struct RelatedObjects {
         let related = make()
         let charts = related.charts.filter(\.hasValues)
         let chartRows = charts.isEmpty ? 0 : min(area.rows - needed, TimeChart.maxRows + 1)
-        var rest = area.below(needed + chartRows)
         TimeChart.draw(charts, state, in: area.below(needed).top(chartRows), &canvas)
-        for (place, list) in related.lists.enumerated() {
+        related.drawLists(in: area.below(needed + chartRows), state, &canvas)
+        return area.top(needed)
+    }
+
+    /// Draws as many of the lists as fit, one below the other.
+    private func drawLists(in area: Rect, _ state: any PanelContext, _ canvas: inout Canvas) {
+        var rest = area
+        for (place, list) in lists.enumerated() {
             // A long list leaves a fair share of the rows to the lists after it.
-            let laterLists = related.lists.dropFirst(place + 1)
+            let laterLists = lists.dropFirst(place + 1)
             let reservedRows = laterLists.reduce(0) { $0 + min($1.wantedRows, rest.rows / (laterLists.count + 1)) }
-            let rows = min(list.wantedRows, max(rest.rows - reservedRows, min(rest.rows, minRows)))
-            guard rows >= min(list.wantedRows, minRows) else { break }
+            let rows = min(list.wantedRows, max(rest.rows - reservedRows, min(rest.rows, Self.minRows)))
+            guard rows >= min(list.wantedRows, Self.minRows) else { break }
             list.draw(in: rest.top(rows), isOld: state.showsOldFigures, &canvas)
             rest = rest.below(rows)
         }
-        return area.top(needed)
     }
 }
 

@@ -113,18 +113,20 @@ package struct Frame: Hashable, Sendable {
                 continue
             }
             for sourceColumn in 0..<other.size.columns {
-                let cell = other[sourceColumn, sourceRow]
-                guard cell.width > 0 else { continue }
-                let fits = contains(left + sourceColumn + Int(cell.width) - 1, top + sourceRow)
-                let x = left + sourceColumn
-                let y = top + sourceRow
-                if fits, x >= 0 {
-                    set(cell, x, y)
-                } else {
-                    for column in x..<x + Int(cell.width) where contains(column, y) {
-                        set(Cell(glyph: .space, width: 1, style: cell.style), column, y)
-                    }
-                }
+                setClipped(other[sourceColumn, sourceRow], left + sourceColumn, top + sourceRow)
+            }
+        }
+    }
+
+    /// Stores a cell that may lie outside the frame. A wide character that is cut by an edge leaves a blank.
+    private mutating func setClipped(_ cell: Cell, _ x: Int, _ y: Int) {
+        guard cell.width > 0 else { return }
+        let fits = contains(x + Int(cell.width) - 1, y)
+        if fits, x >= 0 {
+            set(cell, x, y)
+        } else {
+            for column in x..<x + Int(cell.width) where contains(column, y) {
+                set(Cell(glyph: .space, width: 1, style: cell.style), column, y)
             }
         }
     }

@@ -4,7 +4,7 @@ import WarrenBasics
 package enum TextWidth {
     /// The columns a text takes once sanitised.
     package static func of(_ text: some StringProtocol) -> Int {
-        if let columns = ofPlain(String(text)) { return columns }
+        if let columns = plainWidth(String(text)) { return columns }
         var columns = 0
         for (_, width) in GlyphSequence(text) { columns += width }
         return columns
@@ -15,7 +15,7 @@ package enum TextWidth {
     ///
     /// The result is sanitised.
     package static func cutMiddle(_ text: some StringProtocol, _ width: Int) -> String {
-        if let columns = ofPlain(String(text)), columns <= width { return String(text) }
+        if let columns = plainWidth(String(text)), columns <= width { return String(text) }
         let glyphs = Array(GlyphSequence(text))
         let total = glyphs.reduce(0) { $0 + $1.width }
         if total <= width { return string(glyphs[...]) }
@@ -28,7 +28,7 @@ package enum TextWidth {
 
     /// The text in at most `width` columns; a longer text ends with "…". The result is sanitised.
     package static func cutEnd(_ text: some StringProtocol, _ width: Int) -> String {
-        if let columns = ofPlain(String(text)), columns <= width { return String(text) }
+        if let columns = plainWidth(String(text)), columns <= width { return String(text) }
         let glyphs = Array(GlyphSequence(text))
         if glyphs.reduce(0, { $0 + $1.width }) <= width { return string(glyphs[...]) }
         guard width > 0 else { return "" }
@@ -57,19 +57,12 @@ package enum TextWidth {
         for word in text.split(whereSeparator: \.isWhitespace) {
             let columns = of(word)
             if !line.isEmpty, lineWidth + 1 + columns <= width {
-                line += " " + (ofPlain(String(word)) == nil ? string(Array(GlyphSequence(word))[...]) : String(word))
+                line += " " + (plainWidth(String(word)) == nil ? string(Array(GlyphSequence(word))[...]) : String(word))
                 lineWidth += 1 + columns
                 continue
             }
             if !line.isEmpty { lines.append(line) }
-            var rest = Array(GlyphSequence(word))[...]
-            while rest.reduce(0, { $0 + $1.width }) > width, lines.count < limit {
-                // A wide letter does not fit into a single column: leave it out, or the loop would never end.
-                let head = prefix(rest, columns: width)
-                if !head.isEmpty { lines.append(string(head)) }
-                rest = rest.dropFirst(max(head.count, 1))
-            }
-            line = string(rest)
+            line = breakWord(word, width, limit: limit, into: &lines)
             lineWidth = of(line)
             if lines.count >= limit { return Array(lines.prefix(limit)) }
         }
@@ -77,9 +70,24 @@ package enum TextWidth {
         return Array(lines.prefix(limit))
     }
 
+    /// Appends the full lines of a word that is longer than `width`, up to `limit` lines in all. Returns the rest of
+    /// the word, which is all of it if it fits.
+    private static func breakWord(_ word: some StringProtocol, _ width: Int, limit: Int, into lines: inout [String])
+        -> String
+    {
+        var rest = Array(GlyphSequence(word))[...]
+        while rest.reduce(0, { $0 + $1.width }) > width, lines.count < limit {
+            // A wide letter does not fit into a single column: leave it out, or the loop would never end.
+            let head = prefix(rest, columns: width)
+            if !head.isEmpty { lines.append(string(head)) }
+            rest = rest.dropFirst(max(head.count, 1))
+        }
+        return string(rest)
+    }
+
     /// The fast path: the width of a text whose scalars are all shown unchanged, one per column; nil for any other
     /// text.
-    private static func ofPlain(_ text: String) -> Int? {
+    private static func plainWidth(_ text: String) -> Int? {
         var columns = 0
         for scalar in text.unicodeScalars {
             guard scalar.isPlain else { return nil }

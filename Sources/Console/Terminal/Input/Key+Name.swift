@@ -29,11 +29,8 @@ extension Key {
         } else if let entry = Self.names.first(where: { $0.name == lowercaseName || $0.others.contains(lowercaseName) })
         {
             self = entry.key
-        } else if lowercaseName.first == "f", let number = Int(lowercaseName.dropFirst()),
-            (1...Self.highestFunction).contains(number),
-            lowercaseName == "f\(number)"
-        {
-            self = .function(number)
+        } else if let function = Self.function(named: lowercaseName) {
+            self = function
         } else if let control = Self.control(named: lowercaseName) {
             self = control
         } else {
@@ -48,6 +45,14 @@ extension Key {
     package static let indistinguishable: [(letter: Character, same: Key)] = [
         ("i", .tab), ("m", .enter), ("j", .enter), ("h", .backspace), ("[", .escape),
     ]
+
+    private static func function(named name: String) -> Key? {
+        guard name.first == "f", let number = Int(name.dropFirst()), (1...highestFunction).contains(number) else {
+            return nil
+        }
+        // Refuse other spellings of the number, such as "f01".
+        return name == "f\(number)" ? .function(number) : nil
+    }
 
     private static func control(named name: String) -> Key? {
         for prefix in ["ctrl-", "control-", "^"] where name.hasPrefix(prefix) {

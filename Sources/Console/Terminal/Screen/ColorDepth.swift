@@ -29,7 +29,8 @@ package enum ColorDepth: Int, Comparable, Sendable, CaseIterable {
     /// colour, although it may call itself `xterm-256color` to suit programs on other machines. Returns `nil` for any
     /// other `COLORTERM`, or if `NO_COLOR` is set.
     package static func directTerm(for term: String, colorTerm: String?, noColor: String?) -> String? {
-        guard noColor?.isEmpty != false, let colorTerm, ["truecolor", "24bit"].contains(colorTerm.lowercased()),
+        if let noColor, !noColor.isEmpty { return nil }
+        guard let colorTerm, ["truecolor", "24bit"].contains(colorTerm.lowercased()),
             !term.hasSuffix("-direct")
         else { return nil }
         var base = term[...]
@@ -45,39 +46,47 @@ package enum ColorDepth: Int, Comparable, Sendable, CaseIterable {
     /// selection visible, a background is shown as reverse video if there are no colours, or if it would look the same
     /// as `plain`, the background of the screen.
     package func adapt(_ style: Style, plain: Color = .default) -> Style {
-        var style = style
-        if self == .mono {
-            if style.background != .default, style.background != plain { style.attributes.insert(.reverse) }
-            style.foreground = .default
-            style.background = .default
-            return style
-        }
-        let originalStyle = style
-        style.foreground = nearest(style.foreground)
-        style.background = nearestBackground(style.background)
-        guard self < .indexed256 else { return style }
-        if case .indexed(let front) = style.foreground, case .indexed(let back) = style.background,
-            originalStyle.foreground != originalStyle.background
-        {
-            // With 8 colours, bright black is shown as bold black, which may look black: check it as black.
-            let effectiveFront = self == .ansi8 && front == 8 ? 0 : front
-            style.foreground = .indexed(Palette.legible(effectiveFront, on: back))
-        }
-        if self == .ansi8, case .indexed(let index) = style.foreground, index >= 8 {
-            style.foreground = .indexed(index - 8)
-            style.attributes.insert(.bold)
+        if self == .mono { return Self.withoutColors(style, plain: plain) }
+        var adapted = style
+        adapted.foreground = nearest(style.foreground)
+        adapted.background = nearestBackground(style.background)
+        guard self < .indexed256 else { return adapted }
+        if style.foreground != style.background { makeLegible(&adapted) }
+        if self == .ansi8, case .indexed(let index) = adapted.foreground, index >= Self.firstBright {
+            adapted.foreground = .indexed(index - Self.firstBright)
+            adapted.attributes.insert(.bold)
         }
         // With so few colours, two different backgrounds may become the same.
-        let stoodOut = originalStyle.background != plain && originalStyle.background != .default
-        if stoodOut, style.background == nearestBackground(plain) { style.attributes.insert(.reverse) }
+        let stoodOut = style.background != plain && style.background != .default
+        if stoodOut, adapted.background == nearestBackground(plain) { adapted.attributes.insert(.reverse) }
+        return adapted
+    }
+
+    /// The ANSI colours from this index on are the bright variants of the first eight, beginning with black.
+    private static let firstBright: UInt8 = 8
+
+    /// Removes the colours. A background other than `plain` becomes reverse video.
+    private static func withoutColors(_ style: Style, plain: Color) -> Style {
+        var style = style
+        if style.background != .default, style.background != plain { style.attributes.insert(.reverse) }
+        style.foreground = .default
+        style.background = .default
         return style
+    }
+
+    /// Makes text in an ANSI colour black or white if it would be hard to read on its background.
+    private func makeLegible(_ style: inout Style) {
+        guard case .indexed(let front) = style.foreground, case .indexed(let back) = style.background else { return }
+        // With 8 colours, bright black is shown as bold black, which may look black: check it as black.
+        let effectiveFront = self == .ansi8 && front == Self.firstBright ? 0 : front
+        style.foreground = .indexed(Palette.legible(effectiveFront, on: back))
     }
 
     /// The nearest background available: with 8 colours there are no bright ones.
     private func nearestBackground(_ color: Color) -> Color {
         let nearest = nearest(color)
-        guard self == .ansi8, case .indexed(let index) = nearest, index >= 8 else { return nearest }
-        return .indexed(index - 8)
+        guard self == .ansi8, case .indexed(let index) = nearest, index >= Self.firstBright else { return nearest }
+        return .indexed(index - Self.firstBright)
     }
 
     /// The nearest colour available. With 8 colours the result may still be a bright one: ``adapt(_:plain:)`` makes it

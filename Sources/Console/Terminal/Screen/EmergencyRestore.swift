@@ -17,12 +17,15 @@ enum EmergencyRestore {
     }
 
     private static let traps = [SIGILL, SIGTRAP, SIGSEGV, SIGBUS, SIGFPE, SIGABRT]
+    /// The former actions are indexed by signal number, and Linux numbers its signals from 1 to 64.
+    private static let signalSlots = 65
     private nonisolated(unsafe) static let plan = UnsafeMutablePointer<Plan?>.allocate(capacity: 1)
-    private nonisolated(unsafe) static let formerActions = UnsafeMutablePointer<sigaction>.allocate(capacity: 65)
+    private nonisolated(unsafe) static let formerActions = UnsafeMutablePointer<sigaction>.allocate(
+        capacity: signalSlots)
     /// Runs once per process, because exit handlers cannot be removed.
     private static let prepared: Void = {
         plan.initialize(to: nil)
-        formerActions.initialize(repeating: sigaction(), count: 65)
+        formerActions.initialize(repeating: sigaction(), count: signalSlots)
         atexit { EmergencyRestore.restoreNow() }
     }()
 

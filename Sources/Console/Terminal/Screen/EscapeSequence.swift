@@ -67,12 +67,18 @@ struct EscapeSequence {
     private static func event(parameters: String, final: Unicode.Scalar) -> InputEvent? {
         // The Escape key in kitty's keyboard protocol. Unlike a bare ESC, it cannot merge with the next key.
         if parameters == "27", final == "u" { return .key(.escape) }
-        // A mouse report of mode 1006 (xterm control sequences): `< button ; column ; row`, then M, or m for a release.
+        return mouseEvent(parameters: parameters, final: final)
+    }
+
+    /// Parses a mouse report of mode 1006 (xterm control sequences): `< button ; column ; row`, then M, or m for a
+    /// release.
+    private static func mouseEvent(parameters: String, final: Unicode.Scalar) -> InputEvent? {
         guard parameters.first == "<", final == "M" || final == "m" else { return nil }
         let numbers = parameters.dropFirst().split(separator: ";").map { UInt16($0).map(Int.init) }
         guard numbers.count == 3, let code = numbers[0], let column = numbers[1], let row = numbers[2] else {
             return nil
         }
+        // The bits for Shift, Meta and Control.
         let modifiers = 4 | 8 | 16
         let buttons: [Int: MouseEvent.Button] = [0: .left, 1: .middle, 2: .right, 64: .wheelUp, 65: .wheelDown]
         return buttons[code & ~modifiers].map {

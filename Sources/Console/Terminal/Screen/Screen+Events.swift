@@ -16,28 +16,40 @@ extension Screen {
             pollfd(fd: waker.pipe.readEnd, events: Int16(POLLIN), revents: 0),
             pollfd(fd: signals.pipe.readEnd, events: Int16(POLLIN), revents: 0),
         ]
-        var timeout_ms = Self.milliseconds(timeout)
         let isPasting = decoder.pasted != nil
-        if isPasting { timeout_ms = timeout_ms < 0 ? Self.pasteTimeout_ms : min(timeout_ms, Self.pasteTimeout_ms) }
+        let timeout_ms = Self.pollTimeout(timeout, isPasting: isPasting)
         let readyCount = signals.admitted { poll(&sources, 3, timeout_ms) }
         // Check for signals whatever `poll` returned, because one may have interrupted it or arrived just after it.
         var events = signals.pipe.drain().compactMap { event(of: Int32($0)) }
         if readyCount <= 0, events.isEmpty {
-            let timeSinceInput = ContinuousClock.now - lastInput
-            guard isPasting, readyCount == 0, timeSinceInput >= .milliseconds(Self.pasteTimeout_ms) else { return [] }
-            return decoder.endPaste().map { [$0] } ?? []
+            return isPasting && readyCount == 0 ? endPasteIfOverdue() : []
         }
 
         let hasInput = sources[0].revents != 0
         let wasWoken = sources[1].revents != 0
         if wasWoken { waker.pipe.drain() }
-        if hasInput {
-            if ContinuousClock.now - lastInput > Self.sequenceTimeout { decoder.dropSequence() }
-            lastInput = .now
-            takeInput(into: &events)
-            if isInputGone() { events.append(.terminate(signal: SIGHUP)) }
-        }
+        if hasInput { receiveInput(into: &events) }
         return events
+    }
+
+    /// The timeout for `poll`. During a paste it is limited, so that a missing end marker is noticed.
+    private static func pollTimeout(_ timeout: Duration?, isPasting: Bool) -> Int32 {
+        let timeout_ms = milliseconds(timeout)
+        guard isPasting else { return timeout_ms }
+        return timeout_ms < 0 ? pasteTimeout_ms : min(timeout_ms, pasteTimeout_ms)
+    }
+
+    private func endPasteIfOverdue() -> [InputEvent] {
+        guard ContinuousClock.now - lastInput >= .milliseconds(Self.pasteTimeout_ms) else { return [] }
+        return decoder.endPaste().map { [$0] } ?? []
+    }
+
+    /// Reads the input that `poll` has reported, and notices if the terminal is gone.
+    private func receiveInput(into events: inout [InputEvent]) {
+        if ContinuousClock.now - lastInput > Self.sequenceTimeout { decoder.dropSequence() }
+        lastInput = .now
+        decodePendingInput(into: &events)
+        if isInputGone() { events.append(.terminate(signal: SIGHUP)) }
     }
 
     /// Converts a timeout for `poll`, to which -1 means no limit.
@@ -61,14 +73,15 @@ extension Screen {
         }
     }
 
-    private func takeInput(into events: inout [InputEvent]) {
+    private func decodePendingInput(into events: inout [InputEvent]) {
         var value: wint_t = 0
         while true {
             let kind = wget_wch(inputPad, &value)
             if kind == OK {
                 if let event = decoder.character(UInt32(value)) { events.append(event) }
             } else if kind == KEY_CODE_YES {
-                let event = Int32(bitPattern: value) == KEY_MOUSE ? mouse() : decoder.code(Int32(bitPattern: value))
+                let event =
+                    Int32(bitPattern: value) == KEY_MOUSE ? readMouseEvent() : decoder.code(Int32(bitPattern: value))
                 if let event { events.append(event) }
             } else {
                 // No input is left. Curses has already waited for the rest of any sequence, so a pending Escape is a
@@ -79,7 +92,7 @@ extension Screen {
         }
     }
 
-    private func mouse() -> InputEvent? {
+    private func readMouseEvent() -> InputEvent? {
         var report = MEVENT()
         guard getmouse(&report) == OK, decoder.pasted == nil else { return nil }
         let state = UInt32(truncatingIfNeeded: report.bstate)
