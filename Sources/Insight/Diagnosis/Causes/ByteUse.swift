@@ -56,12 +56,7 @@ struct ByteUse: Sendable {
         let logCandidate = record?.writeAheadLog.map { (holder: Holder.writeAheadLog($0), bytes: Double($0.size)) }
         let isMostlyInLog = (logCandidate?.bytes ?? 0) >= Self.logMargin * bytesInQueues
 
-        let messageSizes = facts.meanMessageSizes
-        var candidates =
-            switch resource {
-            case .memory: Self.transactions(on: node, facts) + Self.slowReaders(on: node, messageSizes, facts)
-            case .disk: Self.streams(queuesOnNode, messageSizes)
-            }
+        var candidates = Self.candidates(for: resource, on: node, queues: queuesOnNode, facts)
         if let queuesCandidate, !isMostlyInLog { candidates.append(queuesCandidate) }
         let largest = candidates.filter { $0.bytes >= threshold }.max { $0.bytes < $1.bytes }
         // The write-ahead log is blamed only if nothing else is large enough.
@@ -71,12 +66,26 @@ struct ByteUse: Sendable {
         self.resource = resource
         holder = culprit?.holder
         heldBytes = culprit?.bytes ?? 0
-        let knowsAllQueues =
-            !facts.observed.isScreened && facts.has(.queues)
-            && !facts.observed.vhosts.values.contains(where: \.info.isClosed)
+        let knowsAllQueues = Self.knowsAllQueues(facts)
         queueBytes = knowsAllQueues && bytesInQueues < Self.negligibleShare * bytesToExplain ? bytesInQueues : nil
         hasQuorumQueues = queuesOnNode.contains { $0.record.type == .quorum }
         raising = Self.raising(resource, facts)
+    }
+
+    private static func knowsAllQueues(_ facts: Facts) -> Bool {
+        !facts.observed.isScreened && facts.has(.queues)
+            && !facts.observed.vhosts.values.contains(where: \.info.isClosed)
+    }
+
+    /// The clients that may hold memory, or the streams that may hold disk space.
+    private static func candidates(
+        for resource: Resource, on node: String, queues queuesOnNode: [QueueFacts], _ facts: Facts
+    ) -> [Candidate] {
+        let messageSizes = facts.meanMessageSizes
+        return switch resource {
+        case .memory: Self.transactions(on: node, facts) + Self.slowReaders(on: node, messageSizes, facts)
+        case .disk: Self.streams(queuesOnNode, messageSizes)
+        }
     }
 
     // MARK: Estimates

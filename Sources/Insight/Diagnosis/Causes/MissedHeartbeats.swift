@@ -41,21 +41,13 @@ struct MissedHeartbeats: ProblemRule {
         // Each attempt must have been long enough to miss the heartbeats, and its connection must not have outlived it.
         let heartbeatTimeout = Self.toleratedHeartbeats * Seconds(heartbeat)
         let reconnections = max(1, redeliveries / mostHeld)
-        let heldRows = history.map { $0.unacked > 0 }.rows.filter {
-            $0.value && $0.until > history.end - standstill.seconds
-        }
-        let longestHold = heldRows.map { $0.until - $0.time }.max() ?? 0
+        let longestHold = Self.longestHold(in: queue, within: standstill.seconds)
         let isLongEnough =
             standstill.seconds / Double(reconnections) >= heartbeatTimeout
             && longestHold + queue.facts.comparableTime >= heartbeatTimeout
         // If a client has held a message for longer than a silent connection can last, it must have sent heartbeats, so
         // it disconnects for another reason.
-        // Each row is one attempt: a time with unacked messages and an unchanged redelivery count.
-        let idle = -1
-        let attemptRows = history.map { $0.unacked > 0 ? $0.redelivered : idle }.rows.filter {
-            $0.value >= 0 && $0.until > history.end - standstill.seconds
-        }
-        let longestAttempt = attemptRows.map { $0.until - $0.time }.max() ?? 0
+        let longestAttempt = Self.longestAttempt(in: queue, within: standstill.seconds)
         guard longestAttempt <= Self.maxSilentHeartbeats * Seconds(heartbeat) + queue.facts.comparableTime else {
             return nil
         }
@@ -68,6 +60,26 @@ struct MissedHeartbeats: ProblemRule {
         attempts = reconnections + 1
         seconds = standstill.seconds
         ready = queue.latest.ready
+    }
+
+    /// The longest recent time in which the queue had unacked messages without a break.
+    private static func longestHold(in queue: QueueFacts, within seconds: Seconds) -> Seconds {
+        let history = queue.history
+        let heldRows = history.map { $0.unacked > 0 }.rows.filter {
+            $0.value && $0.until > history.end - seconds
+        }
+        return heldRows.map { $0.until - $0.time }.max() ?? 0
+    }
+
+    /// The longest recent time for which a consumer held one delivery.
+    private static func longestAttempt(in queue: QueueFacts, within seconds: Seconds) -> Seconds {
+        let history = queue.history
+        // Each row is one attempt: a time with unacked messages and an unchanged redelivery count.
+        let idle = -1
+        let attemptRows = history.map { $0.unacked > 0 ? $0.redelivered : idle }.rows.filter {
+            $0.value >= 0 && $0.until > history.end - seconds
+        }
+        return attemptRows.map { $0.until - $0.time }.max() ?? 0
     }
 
     var summary: String {

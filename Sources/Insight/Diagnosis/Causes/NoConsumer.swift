@@ -28,15 +28,7 @@ struct NoConsumer: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let standstill = queue.waiting?.standstill else { return nil }
-            // Require a time without consumers and without deliveries. Consumers that keep reconnecting and finish
-            // nothing are a different problem.
-            let unattendedFor = min(queue.withoutConsumersFor, queue.delivered.unchangedFor)
-            let areConsumersGone = unattendedFor >= facts.scaled(Standstill.minTime) || facts.isOpen(kind, queue.object)
-            // Unacked messages without a consumer mean that a client has fetched them with `basic.get` and is still
-            // there.
-            let isDeserted = areConsumersGone && queue.latest.unacked == 0
-            let hasNoReader = queue.hasConsumers ? queue.hasOnlyInactiveConsumers : isDeserted
-            guard hasNoReader else { return nil }
+            guard hasNoReader(queue, facts) else { return nil }
             let secondsAlone =
                 queue.hasConsumers ? standstill.seconds : min(standstill.seconds, queue.withoutConsumersFor)
             let isGrowing = queue.ready.growth(over: min(secondsAlone, facts.periods.trend)) != nil
@@ -52,6 +44,17 @@ struct NoConsumer: ProblemRule {
             ).detection(
                 standstill.isAlarm ? .warning : .info, queue.object, lasted: secondsAlone, chart: (.ready, queue.ready))
         }
+    }
+
+    private static func hasNoReader(_ queue: QueueFacts, _ facts: Facts) -> Bool {
+        if queue.hasConsumers { return queue.hasOnlyInactiveConsumers }
+        // Require a time without consumers and without deliveries. Consumers that keep reconnecting and finish
+        // nothing are a different problem.
+        let unattendedFor = min(queue.withoutConsumersFor, queue.delivered.unchangedFor)
+        let areConsumersGone = unattendedFor >= facts.scaled(Standstill.minTime) || facts.isOpen(kind, queue.object)
+        // Unacked messages without a consumer mean that a client has fetched them with `basic.get` and is still
+        // there.
+        return areConsumersGone && queue.latest.unacked == 0
     }
 
     var summary: String {

@@ -11,23 +11,26 @@ extension ClusterLog {
             now: now, wallClock: wallClock, nodes: nodes.map { .init(name: $0.name, state: $0.state) },
             events: events.filter { !earlierEvents.contains($0) },
             clients: clients)
-        excerpt.queues = queues.map { queue in
-            var queueExcerpt = ClusterTimeline.Queue(
-                vhost: queue.id.vhost, name: queue.id.name, type: queue.type, leader: queue.leader,
-                members: queue.members, online: queue.online)
-            queueExcerpt.leaderlessAt = queue.leaderlessAt
-            guard let track = queue.track else { return queueExcerpt }
-            let earlierEnd = earlier.queues.first { $0.id == queue.id }?.track?.end
-            let repeatFrom = earlierEnd.map { $0 - Self.repeatedBuckets * ConfirmTrack.width }
-            // Start after the last bucket that is unrecorded, or that is too old to be repeated.
-            let lastSkipped = track.buckets.indices.last {
-                track.buckets[$0] == nil || track.time(of: $0) < repeatFrom ?? -.infinity
-            }
-            let firstBucket = lastSkipped.map { $0 + 1 } ?? 0
-            queueExcerpt.start = track.time(of: firstBucket)
-            queueExcerpt.confirms = track.buckets[firstBucket...].compactMap { $0 }
-            return queueExcerpt
-        }
+        excerpt.queues = queues.map { Self.excerpt(of: $0, since: earlier) }
         return excerpt
+    }
+
+    /// The state of a queue, with the confirms that the earlier log lacks.
+    private static func excerpt(of queue: Queue, since earlier: ClusterLog) -> ClusterTimeline.Queue {
+        var queueExcerpt = ClusterTimeline.Queue(
+            vhost: queue.id.vhost, name: queue.id.name, type: queue.type, leader: queue.leader,
+            members: queue.members, online: queue.online)
+        queueExcerpt.leaderlessAt = queue.leaderlessAt
+        guard let track = queue.track else { return queueExcerpt }
+        let earlierEnd = earlier.queues.first { $0.id == queue.id }?.track?.end
+        let repeatFrom = earlierEnd.map { $0 - Self.repeatedBuckets * ConfirmTrack.width }
+        // Start after the last bucket that is unrecorded, or that is too old to be repeated.
+        let lastSkipped = track.buckets.indices.last {
+            track.buckets[$0] == nil || track.time(of: $0) < repeatFrom ?? -.infinity
+        }
+        let firstBucket = lastSkipped.map { $0 + 1 } ?? 0
+        queueExcerpt.start = track.time(of: firstBucket)
+        queueExcerpt.confirms = track.buckets[firstBucket...].compactMap { $0 }
+        return queueExcerpt
     }
 }

@@ -185,20 +185,28 @@ package struct ClusterLog: Hashable, Sendable {
             queue.online = report.online
             queue.leader = report.leader
             queue.leaderlessAt = report.leaderlessAt
-            if queue.leaders.isEmpty || queue.leaders.last?.leader != report.leader {
-                // Two answers with the same time: the later one is right.
-                if queue.leaders.last?.from == now { queue.leaders.removeLast() }
-                queue.leaders.append(Leadership(from: now, leader: report.leader))
-                if queue.leaders.count > Self.maxLeaders { queue.leaders.removeFirst() }
-            }
-            if !report.confirms.isEmpty {
-                if queue.track == nil {
-                    queue.track = ConfirmTrack(start: report.start, confirms: report.confirms)
-                } else {
-                    queue.track?.merge(start: report.start, confirms: report.confirms, keeping: Self.span)
-                }
-            }
+            recordLeader(report.leader, of: &queue)
+            Self.recordConfirms(from: report, of: &queue)
             return queue
+        }
+    }
+
+    /// Adds a leader to the queue's history, unless it is already the latest one.
+    private func recordLeader(_ leader: String?, of queue: inout Queue) {
+        if queue.leaders.isEmpty || queue.leaders.last?.leader != leader {
+            // Two answers with the same time: the later one is right.
+            if queue.leaders.last?.from == now { queue.leaders.removeLast() }
+            queue.leaders.append(Leadership(from: now, leader: leader))
+            if queue.leaders.count > Self.maxLeaders { queue.leaders.removeFirst() }
+        }
+    }
+
+    private static func recordConfirms(from report: ClusterTimeline.Queue, of queue: inout Queue) {
+        guard !report.confirms.isEmpty else { return }
+        if queue.track == nil {
+            queue.track = ConfirmTrack(start: report.start, confirms: report.confirms)
+        } else {
+            queue.track?.merge(start: report.start, confirms: report.confirms, keeping: Self.span)
         }
     }
 
@@ -250,18 +258,23 @@ package struct ClusterLog: Hashable, Sendable {
         merge(newer.events)
         for index in queues.indices {
             guard let newerQueue = newer.queues.first(where: { $0.id == queues[index].id }) else { continue }
-            queues[index].leader = newerQueue.leader
-            queues[index].leaders = newerQueue.leaders
-            queues[index].leaderlessAt = newerQueue.leaderlessAt
-            queues[index].members = newerQueue.members
-            queues[index].online = newerQueue.online
-            if let track = newerQueue.track {
-                let hasRoomLeft = queues[index].track?.extend(by: track, atMost: 2 * Self.span) == true
-                if hasRoomLeft { continue }
-            }
-            guard queues[index].recoveredAt == nil, let lastConfirm = queues[index].track?.lastConfirm else { continue }
-            queues[index].recoveredAt = newerQueue.track?.firstConfirm(after: lastConfirm)
+            Self.extend(&queues[index], from: newerQueue)
         }
+    }
+
+    /// Copies a queue's leaders and members, and appends its confirms while the track has room.
+    private static func extend(_ queue: inout Queue, from newerQueue: Queue) {
+        queue.leader = newerQueue.leader
+        queue.leaders = newerQueue.leaders
+        queue.leaderlessAt = newerQueue.leaderlessAt
+        queue.members = newerQueue.members
+        queue.online = newerQueue.online
+        if let track = newerQueue.track {
+            let hasRoomLeft = queue.track?.extend(by: track, atMost: 2 * Self.span) == true
+            if hasRoomLeft { return }
+        }
+        guard queue.recoveredAt == nil, let lastConfirm = queue.track?.lastConfirm else { return }
+        queue.recoveredAt = newerQueue.track?.firstConfirm(after: lastConfirm)
     }
 
     /// Time of the first poll of the nodes, or of this queue; nil if the broker records its timeline itself.

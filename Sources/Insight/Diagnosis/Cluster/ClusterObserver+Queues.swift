@@ -43,7 +43,10 @@ extension ClusterObserver {
     package var leaderships: [QueueLeadership] {
         queues.map { watched in
             var queue = watched.report
-            queue.online.removeAll { name in cluster[name].map { isAway($0, for: watched.report) } == true }
+            queue.online.removeAll { name in
+                guard let node = cluster[name] else { return false }
+                return isAway(node, for: watched.report)
+            }
             if case .led(let node) = watched.status { queue.leader = node } else { queue.leader = nil }
             return queue
         }
@@ -56,7 +59,7 @@ extension ClusterObserver {
         // Mark dropped queues as unknown. The end of their outages will not be seen, so the log must not show them as
         // ongoing.
         for index in queues.indices where !ids.contains(queues[index].report.id) {
-            update(at: index, to: (.unknown, nil, nil))
+            update(at: index, to: Judgement(status: .unknown))
         }
         queues = remainingQueues
         updateQueues()
@@ -74,16 +77,21 @@ extension ClusterObserver {
                 record(report.replicas, of: report.id, from: from)
                 continue
             }
-            // Ignore a list that may be out of date: one that was stalled, or that was requested soon after a change.
-            let relevantNodes = cluster.nodes.filter { report.leader == nil || $0.name == report.leader }
-            let followsNodeChange = relevantNodes.compactMap(\.since).contains { from - $0 <= Self.listAge }
-            let isNewerThanLastReport = from - Self.listAge >= queues[index].reportedAt.lowerBound
-            let wasStalled = log.now - from >= Self.maxListDelay
-            guard isNewerThanLastReport, !wasStalled else { continue }
-            if report.isReplicated, followsNodeChange { continue }
-            take(report, at: index, from - Self.listAge)
+            guard isCurrent(report, requestedAt: from, replacing: queues[index]) else { continue }
+            store(report, at: index, validFrom: from - Self.listAge)
         }
         updateQueues()
+    }
+
+    /// Whether an entry of a list can be trusted. It may be out of date if the list was stalled, or was requested soon
+    /// after a change.
+    private func isCurrent(_ report: QueueLeadership, requestedAt from: Double, replacing queue: WatchedQueue) -> Bool {
+        let relevantNodes = cluster.nodes.filter { report.leader == nil || $0.name == report.leader }
+        let followsNodeChange = relevantNodes.compactMap(\.since).contains { from - $0 <= Self.listAge }
+        let isNewerThanLastReport = from - Self.listAge >= queue.reportedAt.lowerBound
+        let wasStalled = log.now - from >= Self.maxListDelay
+        guard isNewerThanLastReport, !wasStalled else { return false }
+        return !report.isReplicated || !followsNodeChange
     }
 
     /// Records what the members of a watched queue report about themselves. `from` is when the request was sent.
@@ -93,17 +101,27 @@ extension ClusterObserver {
         else { return }
         // Skip reports from the minority side of a partition, which does not know the leader. Also wait until the
         // missed nodes are judged to be away, so that the cause of a loss is logged before its effect.
+        guard isConclusive(members) else { return }
+        var report = queues[index].report
+        report.apply(members)
+        if let term = report.term { record(terms: [id: term], from: from) }
+        store(report, at: index, validFrom: from)
+        updateQueues()
+        logCaughtUpNodes(in: report, from: from)
+    }
+
+    /// Whether a report of the members comes from a side that can know the leader, and agrees with the node states.
+    private func isConclusive(_ members: [ReplicaStatus]) -> Bool {
         let missedNodes = members.filter { NodeSignal.Reach($0).isMiss }.map { cluster[$0.node] }
         let awaitsVerdict = missedNodes.contains { $0?.isAway == false }
         let reachesMajority = missedNodes.count * 2 < members.count
         let areAllMissedNodesAway = missedNodes.allSatisfy { $0?.isAway == true }
-        guard members.contains(where: \.isUp), !awaitsVerdict else { return }
-        guard reachesMajority || areAllMissedNodesAway else { return }
-        var report = queues[index].report
-        report.apply(members)
-        if let term = report.term { record(terms: [id: term], from: from) }
-        take(report, at: index, from)
-        updateQueues()
+        guard members.contains(where: \.isUp), !awaitsVerdict else { return false }
+        return reachesMajority || areAllMissedNodesAway
+    }
+
+    /// Logs an event for each returned node whose members of all watched queues have now caught up.
+    private mutating func logCaughtUpNodes(in report: QueueLeadership, from: Double) {
         for node in catchingUp.sorted() where cluster[node]?.state == .running && report.caughtUp.contains(node) {
             let hostedQueues = queues.filter { !$0.report.replicas.isEmpty && $0.report.members.contains(node) }
             guard hostedQueues.allSatisfy({ $0.report.caughtUp.contains(node) }) else { continue }
@@ -112,7 +130,7 @@ extension ClusterObserver {
         }
     }
 
-    private mutating func take(_ report: QueueLeadership, at index: Int, _ from: Double) {
+    private mutating func store(_ report: QueueLeadership, at index: Int, validFrom from: Double) {
         queues[index].leaderlessReports = report.leader == nil ? queues[index].leaderlessReports + 1 : 0
         queues[index].report = report
         queues[index].reportedAt = from...max(from, log.now)
@@ -140,50 +158,70 @@ extension ClusterObserver {
     }
 
     /// The status of a queue, the node that has caused it, and when it was last confirmed.
-    private typealias Judgement = (status: WatchedQueue.Status, cause: ClusterNode?, seenAt: Double?)
+    private struct Judgement {
+        var status: WatchedQueue.Status
+        var cause: ClusterNode?
+        var seenAt: Double?
+    }
 
     private func status(of queue: WatchedQueue) -> Judgement {
         let report = queue.report
-        let reportedAt = queue.reportedAt.lowerBound
         let nodes = report.members.compactMap { cluster[$0] }
         let awayNodes = nodes.filter { isAway($0, for: report) }.sorted { $0.since ?? 0 < $1.since ?? 0 }
         let isDown =
             report.needsMajority ? awayNodes.count * 2 >= report.members.count : awayNodes.count == report.members.count
         if isDown, let cause = awayNodes.last {
-            return (.down, cause, awayNodes.compactMap { lastSeen[$0.name]?.at }.min())
+            let seenAt = awayNodes.compactMap { lastSeen[$0.name]?.at }.min()
+            return Judgement(status: .down, cause: cause, seenAt: seenAt)
         }
-        guard report.isReplicated else {
-            guard let home = nodes.first ?? report.leader.map({ ClusterNode(name: $0, state: .running) }),
-                home.isServing
-            else { return (.unknown, nil, nil) }
-            // If the node has come back since the report, a durable queue is available again, because it is recovered
-            // before the node serves. A transient queue was deleted when the node went down.
-            guard reportedAt < home.since ?? -.infinity else {
-                if report.leader != nil { return (.led(by: home.name), nil, reportedAt) }
-                // Wait for a second report without a leader, because the loss of the node may not have been detected
-                // yet.
-                return queue.leaderlessReports > 1 ? (.down, nil, reportedAt) : (queue.status, nil, nil)
-            }
-            return report.isDurable == false && queue.isLost ? (.unknown, nil, nil) : (.led(by: home.name), home, nil)
+        return report.isReplicated ? status(ofReplicated: queue, on: nodes) : status(ofUnreplicated: queue, on: nodes)
+    }
+
+    /// The status of a queue that lives on a single node, which is not known to be away.
+    private func status(ofUnreplicated queue: WatchedQueue, on nodes: [ClusterNode]) -> Judgement {
+        let report = queue.report
+        let reportedAt = queue.reportedAt.lowerBound
+        guard let home = nodes.first ?? report.leader.map({ ClusterNode(name: $0, state: .running) }),
+            home.isServing
+        else { return Judgement(status: .unknown) }
+        // If the node has come back since the report, a durable queue is available again, because it is recovered
+        // before the node serves. A transient queue was deleted when the node went down.
+        guard reportedAt < home.since ?? -.infinity else {
+            if report.leader != nil { return Judgement(status: .led(by: home.name), seenAt: reportedAt) }
+            // Wait for a second report without a leader, because the loss of the node may not have been detected
+            // yet.
+            return queue.leaderlessReports > 1
+                ? Judgement(status: .down, seenAt: reportedAt) : Judgement(status: queue.status)
         }
+        return report.isDurable == false && queue.isLost
+            ? Judgement(status: .unknown) : Judgement(status: .led(by: home.name), cause: home)
+    }
+
+    /// The status of a replicated queue that has enough members left to have a leader.
+    private func status(ofReplicated queue: WatchedQueue, on nodes: [ClusterNode]) -> Judgement {
+        let report = queue.report
+        let reportedAt = queue.reportedAt.lowerBound
         guard queue.reportedAt.upperBound > blindAt, !nodes.contains(where: { $0.state == .minority }) else {
-            return (.unknown, nil, nil)
+            return Judgement(status: .unknown)
         }
         guard let leader = report.leader else {
             // A transfer of leadership between two running nodes is not a loss.
-            if !queue.isLost, awayNodes.isEmpty, queue.leaderlessReports < 2 { return (queue.status, nil, nil) }
-            return (.electing, nil, report.replicas.isEmpty ? nil : reportedAt)
+            let hasAwayMember = nodes.contains { isAway($0, for: report) }
+            if !queue.isLost, !hasAwayMember, queue.leaderlessReports < 2 { return Judgement(status: queue.status) }
+            return Judgement(status: .electing, seenAt: report.replicas.isEmpty ? nil : reportedAt)
         }
-        guard let node = cluster[leader] else { return (.led(by: leader), nil, reportedAt) }
+        guard let node = cluster[leader] else { return Judgement(status: .led(by: leader), seenAt: reportedAt) }
         // Only a leader that is away or degraded counts as lost, because a drained node hands its queues over.
-        if node.isAway || node.state == .degraded { return (wellAt[leader] == nil ? .unknown : .electing, node, nil) }
-        if node.state == .unknown { return (.unknown, nil, nil) }
+        if node.isAway || node.state == .degraded {
+            return Judgement(status: wellAt[leader] == nil ? .unknown : .electing, cause: node)
+        }
+        if node.state == .unknown { return Judgement(status: .unknown) }
         // A report from before the last change of a member's node cannot show that the queue has a leader again.
         let lastNodeChange = nodes.compactMap(\.since).max() ?? 0
         if queue.isLost, queue.reportedAt.upperBound < lastNodeChange {
-            return (.electing, nil, nil)
+            return Judgement(status: .electing)
         }
-        return (.led(by: leader), nil, reportedAt)
+        return Judgement(status: .led(by: leader), seenAt: reportedAt)
     }
 
     /// Compares the status of each queue with its last one, and logs the changes.
@@ -210,12 +248,11 @@ extension ClusterObserver {
         return "only \(states.count { $0 == .running }) of \(members.count) members up"
     }
 
-    /// Logs the change of one queue, if it has a new status.
+    /// Stores the new status of one queue, and logs an event if it has changed.
     private mutating func update(at index: Int, to new: Judgement) {
         var queue = queues[index]
         defer { queues[index] = queue }
         let old = queue
-        let report = queue.report
         // After a long gap in observation, log a new loss even if the status is the same, because a leader that no
         // report named may have been elected and lost in between.
         let unobservedFor = new.seenAt.map { $0 - (old.seenAt ?? $0) } ?? 0
@@ -224,52 +261,17 @@ extension ClusterObserver {
         queue.seenAt = [old.seenAt, new.seenAt].compactMap { $0 }.max()
         if case .led = new.status { queue.ledAt = queue.seenAt }
         guard new.status != old.status || isInterrupted else { return }
-        var event = Event(
-            at: new.cause?.since ?? old.reportedAt.upperBound,
-            notBefore: new.cause.map(\.notBefore) ?? old.seenAt, kind: report.isReplicated ? .leaderLost : .unavailable,
-            node: old.leader?.node ?? report.leader ?? report.members.first ?? "", vhost: report.id.vhost,
-            queue: report.id.name)
+        var event = baseEvent(for: old, becoming: new)
         switch new.status {
         case .led(let leader):
-            queue.leader = (leader, report.term)
+            queue.leader = (leader, old.report.term)
             queue.isLost = false
-            let hasLeaderChanged = old.leader.map { $0.node != leader } == true
+            let hasLeaderChanged = old.leader != nil && old.leader?.node != leader
             guard old.isLost || hasLeaderChanged else { return }
-            // A leader that regains its majority continues without an election.
-            let mayHaveNewTerm = report.term == nil || report.term != old.leader?.term
-            let isElected = report.isReplicated && mayHaveNewTerm
-            event.kind = isElected ? .leaderElected : .available
-            event.node = leader
-            event.term = report.term
-            event.notBefore = event.notBefore ?? old.seenAt
-            // If the start of the leader's term was seen, that dates the election more precisely.
-            if let term = old.term, term.number == report.term, let began = term.began,
-                began.upperBound > old.seenAt ?? 0
-            {
-                event.notBefore = max(began.lowerBound, old.seenAt ?? 0)
-                event.at = began.upperBound
-            }
+            describeNewLeader(leader, of: old, in: &event)
         case .electing where old.status == .down: return
         case .electing, .down:
-            if new.status == .down, report.needsMajority {
-                event.text = lossOfMajority(among: report.members)
-                // If the leader's own node is healthy, name the node whose loss cost the majority instead.
-                if let cause = new.cause, cluster[event.node]?.state == .running { event.node = cause.name }
-            }
-            if let cause = new.cause {
-                // Amid other trouble, the queue may have stopped before this node went away.
-                let isOnlyTrouble = cluster.cutLinks.isEmpty && cluster.nodes.count { $0.state != .running } == 1
-                event.notBefore = wellAt[cause.name].map {
-                    isOnlyTrouble || !report.isReplicated ? $0 : min($0, old.ledAt ?? $0)
-                }
-            } else {
-                event.notBefore = old.ledAt
-            }
-            if old.isLost, old.status == .unknown { event.notBefore = nil }
-            if event.notBefore == nil {
-                event.kind = .observed
-                event.state = .down
-            }
+            describeLoss(new, of: old, in: &event)
             queue.isLost = true
             queue.seenAt = new.seenAt ?? event.notBefore ?? 0
         case .unknown:
@@ -278,7 +280,68 @@ extension ClusterObserver {
             event.kind = .observed
             event.state = .unknown
         }
-        let previousEvent = log.events.last { $0.isAbout(report.id) }
+        appendInOrder(event, about: old.report.id)
+    }
+
+    /// The event for a change of status, filled in as a loss of the leader. The caller corrects it for other changes.
+    private func baseEvent(for old: WatchedQueue, becoming new: Judgement) -> Event {
+        let report = old.report
+        return Event(
+            at: new.cause?.since ?? old.reportedAt.upperBound,
+            notBefore: new.cause.map(\.notBefore) ?? old.seenAt, kind: report.isReplicated ? .leaderLost : .unavailable,
+            node: old.leader?.node ?? report.leader ?? report.members.first ?? "", vhost: report.id.vhost,
+            queue: report.id.name)
+    }
+
+    /// Turns the event into an election, or into the return of the queue.
+    private func describeNewLeader(_ leader: String, of old: WatchedQueue, in event: inout Event) {
+        let report = old.report
+        // A leader that regains its majority continues without an election.
+        let mayHaveNewTerm = report.term == nil || report.term != old.leader?.term
+        let isElected = report.isReplicated && mayHaveNewTerm
+        event.kind = isElected ? .leaderElected : .available
+        event.node = leader
+        event.term = report.term
+        event.notBefore = event.notBefore ?? old.seenAt
+        // If the start of the leader's term was seen, that dates the election more precisely.
+        if let term = old.term, term.number == report.term, let began = term.began,
+            began.upperBound > old.seenAt ?? 0
+        {
+            event.notBefore = max(began.lowerBound, old.seenAt ?? 0)
+            event.at = began.upperBound
+        }
+    }
+
+    /// Adds why and since when the queue has had no leader. A loss that cannot be dated becomes an observation.
+    private func describeLoss(_ new: Judgement, of old: WatchedQueue, in event: inout Event) {
+        let report = old.report
+        if new.status == .down, report.needsMajority {
+            event.text = lossOfMajority(among: report.members)
+            // If the leader's own node is healthy, name the node whose loss cost the majority instead.
+            if let cause = new.cause, cluster[event.node]?.state == .running { event.node = cause.name }
+        }
+        event.notBefore = earliestLoss(of: old, causedBy: new.cause)
+        if event.notBefore == nil {
+            event.kind = .observed
+            event.state = .down
+        }
+    }
+
+    /// The earliest time at which a queue may have lost its leader; nil if that is not known.
+    private func earliestLoss(of old: WatchedQueue, causedBy cause: ClusterNode?) -> Double? {
+        if old.isLost, old.status == .unknown { return nil }
+        guard let cause else { return old.ledAt }
+        guard let nodeWellAt = wellAt[cause.name] else { return nil }
+        let isOnlyTrouble = cluster.cutLinks.isEmpty && cluster.nodes.count { $0.state != .running } == 1
+        if isOnlyTrouble || !old.report.isReplicated { return nodeWellAt }
+        // Amid other trouble, the queue may have stopped before this node went away.
+        return min(nodeWellAt, old.ledAt ?? nodeWellAt)
+    }
+
+    /// Logs an event, dated no earlier than the queue's previous one.
+    private mutating func appendInOrder(_ event: Event, about id: QueueID) {
+        var event = event
+        let previousEvent = log.events.last { $0.isAbout(id) }
         event.at = max(event.at, previousEvent?.at ?? 0)
         event.notBefore = event.notBefore.map { min($0, event.at) }
         log.append(event)

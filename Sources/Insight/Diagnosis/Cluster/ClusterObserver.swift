@@ -149,7 +149,7 @@ package struct ClusterObserver: Sendable {
         let since = max(observedUntil, log.events.last?.at ?? 0)
         for node in cluster.nodes {
             if node.isServing { servedUntil[node.name] = lastSeen[node.name]?.at }
-            change(node, to: unknown(since: since, "is not observed: no node answers"), isQuiet: true)
+            apply(unknownVerdict(since: since, "is not observed: no node answers"), to: node, isQuiet: true)
         }
         updateQueues()
         log.append(Event(at: since, kind: .observed, node: "", state: .unknown))
@@ -157,6 +157,11 @@ package struct ClusterObserver: Sendable {
         blindAt = log.now
         cutLinks = [:]
         evidence.forgetPresent()
+        forgetClusterFindings()
+    }
+
+    /// Resets all that is known about the cluster, except for its nodes and how they are polled.
+    private mutating func forgetClusterFindings() {
         let nodes = cluster.nodes
         let isAsked = isAsked
         let hasAllNodes = cluster.hasAllNodes
@@ -166,7 +171,7 @@ package struct ClusterObserver: Sendable {
         log.cluster.hasAllNodes = hasAllNodes
     }
 
-    private func unknown(since: Double, _ evidence: String) -> NodeEvidence.Verdict {
+    private func unknownVerdict(since: Double, _ evidence: String) -> NodeEvidence.Verdict {
         NodeEvidence.Verdict(state: .unknown, since: since, seenAt: since, evidence: evidence)
     }
 
@@ -199,16 +204,21 @@ package struct ClusterObserver: Sendable {
             let hasRestarted =
                 start > previousStart.at + Self.startError && start > previousStart.seenAt - Self.maxDelay
             guard hasRestarted else { continue }
-            // Look for an outage in the log that already covers this restart. It may be dated after the start, because
-            // the node may already have been starting when a poll first missed it.
-            let latestMiss = previousStart.seenAt < blindAt ? start : start + Self.startError
-            let wasSeenAway = log.periods(ofNode: name).contains {
-                $0.state?.isAway == true && $0.from <= latestMiss && $0.end?.at ?? .infinity >= previousStart.seenAt
-            }
-            guard !wasSeenAway else { continue }
+            guard !hasLoggedOutage(of: name, startedAt: start, lastSeenAt: previousStart.seenAt) else { continue }
             let servedAt = max(previousStart.seenAt, servedUntil[name].flatMap { $0 < start ? $0 : nil } ?? 0)
             let backAt = node.since.flatMap { $0 > start ? $0 : nil } ?? signal.to
             log.append(Event(at: backAt, notBefore: min(servedAt, backAt), kind: .restarted, node: name))
+        }
+    }
+
+    /// Whether an outage in the log already covers a restart. It may be dated after the start, because the node may
+    /// already have been starting when a poll first missed it.
+    private func hasLoggedOutage(of name: String, startedAt start: Double, lastSeenAt: Double) -> Bool {
+        let latestMiss = lastSeenAt < blindAt ? start : start + Self.startError
+        return log.periods(ofNode: name).contains { period in
+            guard let state = period.state, state.isAway else { return false }
+            let end = period.end?.at ?? .infinity
+            return period.from <= latestMiss && end >= lastSeenAt
         }
     }
 
@@ -219,33 +229,45 @@ package struct ClusterObserver: Sendable {
         guard let heardAt, now - heardAt < Self.maxAnswerAge + pace else { return }
         judgedAt = now
         evidence.expire(at: now)
-        for node in cluster.nodes {
-            let seenAt = lastSeen[node.name]?.at ?? -.infinity
-            var verdict = evidence.verdict(
-                on: node, seenAt: seenAt, wasWell: lastSeen[node.name]?.state.isServing != false, in: cluster)
-            if let joinedAt = joining[node.name] {
-                if verdict?.state.isServing == true || now - joinedAt > Self.maxJoinTime { joining[node.name] = nil }
-                if let proposal = verdict, proposal.state == .down || proposal.state == .starting {
-                    verdict = NodeEvidence.Verdict(
-                        state: .starting, since: joinedAt, seenAt: max(joinedAt, proposal.seenAt), notBefore: joinedAt,
-                        evidence: "is joining the cluster")
-                }
-            }
-            // Evidence from before the last change says nothing new.
-            if let proposal = verdict, proposal.state != node.state, proposal.state != .unknown {
-                let predatesState = proposal.seenAt < node.since ?? 0 && node.state != .unknown
-                let predatesLastSighting = proposal.seenAt <= seenAt && node.state != .running
-                if predatesState || predatesLastSighting { verdict = nil }
-            }
-            let hasNoNewEvidence = (verdict?.seenAt ?? -.infinity) <= seenAt
-            let keepsState = verdict == nil || verdict?.state == node.state
-            if hasNoNewEvidence, keepsState, let doubt = doubt(about: node, at: now) {
-                verdict = unknown(since: now, doubt)
-            }
-            if let verdict { change(node, to: verdict) }
-        }
+        for node in cluster.nodes { judge(node, at: now) }
         judgeLinks(at: now)
         updateQueues()
+    }
+
+    /// Updates the state of one node. Without new evidence, it keeps its state until that becomes doubtful.
+    private mutating func judge(_ node: ClusterNode, at now: Double) {
+        let seenAt = lastSeen[node.name]?.at ?? -.infinity
+        let wasWell = lastSeen[node.name]?.state.isServing ?? true
+        var verdict = evidence.verdict(on: node, seenAt: seenAt, wasWell: wasWell, in: cluster)
+        verdict = allowForJoining(verdict, on: node, at: now)
+        if let proposal = verdict, isOutdated(proposal, on: node, lastSeenAt: seenAt) { verdict = nil }
+        let hasNoNewEvidence = (verdict?.seenAt ?? -.infinity) <= seenAt
+        let keepsState = verdict == nil || verdict?.state == node.state
+        if hasNoNewEvidence, keepsState, let doubt = doubt(about: node, at: now) {
+            verdict = unknownVerdict(since: now, doubt)
+        }
+        if let verdict { apply(verdict, to: node) }
+    }
+
+    /// Counts a node that has just joined as starting rather than down, until it serves or has had enough time.
+    private mutating func allowForJoining(_ verdict: NodeEvidence.Verdict?, on node: ClusterNode, at now: Double)
+        -> NodeEvidence.Verdict?
+    {
+        guard let joinedAt = joining[node.name] else { return verdict }
+        let isServing = verdict?.state.isServing ?? false
+        if isServing || now - joinedAt > Self.maxJoinTime { joining[node.name] = nil }
+        guard let proposal = verdict, proposal.state == .down || proposal.state == .starting else { return verdict }
+        return NodeEvidence.Verdict(
+            state: .starting, since: joinedAt, seenAt: max(joinedAt, proposal.seenAt), notBefore: joinedAt,
+            evidence: "is joining the cluster")
+    }
+
+    /// Whether a verdict would change a node's state on evidence from before the last change, which says nothing new.
+    private func isOutdated(_ verdict: NodeEvidence.Verdict, on node: ClusterNode, lastSeenAt: Double) -> Bool {
+        guard verdict.state != node.state, verdict.state != .unknown else { return false }
+        let predatesState = verdict.seenAt < node.since ?? 0 && node.state != .unknown
+        let predatesLastSighting = verdict.seenAt <= lastSeenAt && node.state != .running
+        return predatesState || predatesLastSighting
     }
 
     /// Why the last known state of a node without new evidence can no longer be trusted; nil while it can.
@@ -276,7 +298,7 @@ package struct ClusterObserver: Sendable {
     /// Applies a verdict to a node, and logs an event if its state changes.
     ///
     /// - Parameter isQuiet: Logs no event for a running node, because one event stands for all nodes.
-    private mutating func change(_ old: ClusterNode, to verdict: NodeEvidence.Verdict, isQuiet: Bool = false) {
+    private mutating func apply(_ verdict: NodeEvidence.Verdict, to old: ClusterNode, isQuiet: Bool = false) {
         guard let index = cluster.nodes.firstIndex(where: { $0.name == old.name }) else { return }
         let lastSighting = lastSeen[old.name]
         let state = verdict.state
@@ -286,16 +308,7 @@ package struct ClusterObserver: Sendable {
             node.seenFrom = verdict.seenFrom
         }
         if state != old.state {
-            let wasRunning = (lastSighting?.state ?? .running) == .running
-            let stopsRunning = wasRunning && state != .running && state != .unknown
-            var notBefore = stopsRunning ? verdict.notBefore.flatMap { $0.isFinite ? $0 : nil } : lastSighting?.at
-            var since = verdict.since > notBefore ?? -.infinity ? verdict.since : max(verdict.seenAt, notBefore ?? 0)
-            since = min(log.now, max(since, old.since ?? 0, blindAt))
-            if stopsRunning { wellAt[old.name] = notBefore }
-            if old.state == .unknown, lastSighting?.state == state { notBefore = nil }
-            node.state = state
-            node.since = since
-            node.notBefore = notBefore.map { min($0, since) }
+            enterState(of: verdict, node: &node)
             if lastSighting == nil, state == .running {
                 node.since = nil
             } else if !isQuiet || old.state != .running {
@@ -305,14 +318,38 @@ package struct ClusterObserver: Sendable {
         }
         log.cluster.nodes[index] = node
         guard state != .unknown else { return }
+        recordSighting(of: old, in: verdict)
+        if state != .running { catchingUp.insert(old.name) }
+    }
+
+    /// Gives a node its new state, and the two times between which the change happened.
+    private mutating func enterState(of verdict: NodeEvidence.Verdict, node: inout ClusterNode) {
+        let lastSighting = lastSeen[node.name]
+        let state = verdict.state
+        let wasRunning = (lastSighting?.state ?? .running) == .running
+        let stopsRunning = wasRunning && state != .running && state != .unknown
+        let lastWellAt = verdict.notBefore.flatMap { $0.isFinite ? $0 : nil }
+        var notBefore = stopsRunning ? lastWellAt : lastSighting?.at
+        let beginsAfterOldState = verdict.since > (notBefore ?? -.infinity)
+        var since = beginsAfterOldState ? verdict.since : max(verdict.seenAt, notBefore ?? 0)
+        since = min(log.now, max(since, node.since ?? 0, blindAt))
+        if stopsRunning { wellAt[node.name] = notBefore }
+        if node.state == .unknown, lastSighting?.state == state { notBefore = nil }
+        node.state = state
+        node.since = since
+        node.notBefore = notBefore.map { min($0, since) }
+    }
+
+    /// Updates ``lastSeen``. Its times advance only with new evidence, so that an unconfirmed state can expire.
+    private mutating func recordSighting(of old: ClusterNode, in verdict: NodeEvidence.Verdict) {
+        let lastSighting = lastSeen[old.name]
+        let state = verdict.state
         let hasNewEvidence = verdict.seenAt > (lastSighting?.at ?? -.infinity) || state != old.state
         if hasNewEvidence {
             lastSeen[old.name] = (state: state, at: verdict.seenAt, notedAt: log.now)
         } else {
             lastSeen[old.name] = (state: state, at: lastSighting?.at ?? 0, notedAt: lastSighting?.notedAt ?? log.now)
         }
-        guard state != .running else { return }
-        catchingUp.insert(old.name)
     }
 
     private func event(of node: ClusterNode, after old: NodeState) -> Event {
@@ -341,37 +378,57 @@ package struct ClusterObserver: Sendable {
     // MARK: Links
 
     private mutating func judgeLinks(at now: Double) {
-        typealias Pair = NodeEvidence.Pair
         let servingNodes = cluster.nodes.filter(\.isServing).map(\.name)
         let currentCuts = evidence.cutLinks(in: cluster, at: now)
         let previousCuts = cutLinks
         for (pair, times) in currentCuts.sorted(by: { $0.key < $1.key }) {
-            cutLinks[pair] = (max(times.seenAt, previousCuts[pair]?.seenAt ?? 0), now)
-            guard previousCuts[pair] == nil else { continue }
-            let since = max(times.since, log.events.last { $0.link == [pair.one, pair.other] }?.at ?? 0)
-            let notBefore = evidence.links[pair]?.workedAt.flatMap { $0 < 0 ? nil : min($0, since) }
-            log.append(
-                Event(
-                    at: since, notBefore: notBefore, kind: notBefore == nil ? .observed : .cut, node: pair.one,
-                    fault: .link(pair.one, pair.other, .cut)))
+            recordCut(of: pair, times, at: now)
         }
-        // A link stays cut until it is seen to work, one of its nodes stops serving, or the evidence expires.
         for (pair, times) in previousCuts.sorted(by: { $0.key < $1.key }) where currentCuts[pair] == nil {
-            let isServing = servingNodes.contains(pair.one) && servingNodes.contains(pair.other)
-            let works = isServing && evidence.isConfirmed(pair, at: now)
-            guard works || !isServing || now - times.notedAt > Self.cutLinkLifetime else { continue }
-            cutLinks[pair] = nil
-            log.append(
-                Event(
-                    at: now, notBefore: times.seenAt, kind: works ? .healed : .observed, node: pair.one,
-                    state: works ? nil : .unknown, fault: .link(pair.one, pair.other, .heal)))
+            endCutIfOver(of: pair, times, servingNodes: servingNodes, at: now)
         }
         if cutLinks.count != previousCuts.count { stateChangedAt = now }
+        updateClusterFindings(servingNodes: servingNodes, at: now)
+    }
+
+    /// Notes the evidence of a cut link, and logs an event if the cut is new.
+    private mutating func recordCut(
+        of pair: NodeEvidence.Pair, _ times: (since: Double, seenAt: Double), at now: Double
+    ) {
+        let previousCut = cutLinks[pair]
+        cutLinks[pair] = (max(times.seenAt, previousCut?.seenAt ?? 0), now)
+        guard previousCut == nil else { return }
+        let since = max(times.since, log.events.last { $0.link == [pair.one, pair.other] }?.at ?? 0)
+        let notBefore = evidence.links[pair]?.workedAt.flatMap { $0 < 0 ? nil : min($0, since) }
+        log.append(
+            Event(
+                at: since, notBefore: notBefore, kind: notBefore == nil ? .observed : .cut, node: pair.one,
+                fault: .link(pair.one, pair.other, .cut)))
+    }
+
+    /// A link stays cut until it is seen to work, one of its nodes stops serving, or the evidence expires.
+    private mutating func endCutIfOver(
+        of pair: NodeEvidence.Pair, _ times: (seenAt: Double, notedAt: Double), servingNodes: [String], at now: Double
+    ) {
+        let isServing = servingNodes.contains(pair.one) && servingNodes.contains(pair.other)
+        let works = isServing && evidence.isConfirmed(pair, at: now)
+        guard works || !isServing || now - times.notedAt > Self.cutLinkLifetime else { return }
+        cutLinks[pair] = nil
+        log.append(
+            Event(
+                at: now, notBefore: times.seenAt, kind: works ? .healed : .observed, node: pair.one,
+                state: works ? nil : .unknown, fault: .link(pair.one, pair.other, .heal)))
+    }
+
+    /// Copies what the evidence shows about the cluster as a whole into the log, and logs a new split brain.
+    private mutating func updateClusterFindings(servingNodes: [String], at now: Double) {
         var cluster = cluster
         cluster.cutLinks = cutLinks.keys.sorted().map { FaultState.Link(between: [$0.one, $0.other], isCut: true) }
         cluster.hasAllNodes = evidence.listedAt != nil
         cluster.unconfirmedLinks = servingNodes.flatMap { one in
-            servingNodes.filter { $0 > one && !evidence.isConfirmed(Pair(one, $0), at: now) }.map { [one, $0] }
+            servingNodes.filter { $0 > one && !evidence.isConfirmed(NodeEvidence.Pair(one, $0), at: now) }.map {
+                [one, $0]
+            }
         }
         cluster.unconfirmedNodes = servingNodes.filter { name in
             let oldestValidProof = max(blindAt, evidence.pulses[name]?.since ?? 0, now - 2 * Self.lifetime)

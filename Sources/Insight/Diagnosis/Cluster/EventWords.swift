@@ -57,11 +57,14 @@ extension ClusterTimeline.Event {
         case .split: base = "split brain: the network is back, but the two sides still run separately"
         case .observed: base = observation
         }
-        // An event is dated when it was seen, so mention the uncertainty if the responses were far apart.
-        let uncertainty =
-            kind == .observed || at - earliest < Self.minStatedUncertainty
-            ? "" : " (or up to \(Figures.wholeAge(.milliseconds(min(at - earliest, Self.maxUncertainty)))) earlier)"
         return [base + uncertainty, text].filter { !$0.isEmpty }.joined(separator: "; ")
+    }
+
+    /// An event is dated when it was seen, so this says how much earlier it may have been if the responses were far
+    /// apart.
+    private var uncertainty: String {
+        if kind == .observed || at - earliest < Self.minStatedUncertainty { return "" }
+        return " (or up to \(Figures.wholeAge(.milliseconds(min(at - earliest, Self.maxUncertainty)))) earlier)"
     }
 
     private var observation: String {

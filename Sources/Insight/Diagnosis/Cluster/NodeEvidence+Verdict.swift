@@ -70,8 +70,12 @@ extension NodeEvidence {
     ///   - cluster: All nodes as they were last judged.
     func verdict(on old: ClusterNode, seenAt: Double, wasWell: Bool, in cluster: Cluster) -> Verdict? {
         let misses = sureMisses(of: old, in: cluster)
-        return stray(old, misses) ?? failing(old, misses) ?? split(old) ?? missed(old, misses, seenAt: seenAt)
-            ?? outnumbered(old, in: cluster) ?? (misses.isEmpty ? serving(old, seenAt: seenAt, wasWell: wasWell) : nil)
+        if let verdict = strayVerdict(old, misses) { return verdict }
+        if let verdict = unresponsiveVerdict(old, misses) { return verdict }
+        if let verdict = splitBrainVerdict(old) { return verdict }
+        if let verdict = missedVerdict(old, misses, seenAt: seenAt) { return verdict }
+        if let verdict = minorityVerdict(old, in: cluster) { return verdict }
+        return misses.isEmpty ? servingVerdict(old, seenAt: seenAt, wasWell: wasWell) : nil
     }
 
     // MARK: Reading the reports
@@ -88,16 +92,20 @@ extension NodeEvidence {
     private func sureMisses(of node: ClusterNode, in cluster: Cluster) -> [Report] {
         let name = node.name
         guard reports.contains(where: { $0.misses(name) }) else { return [] }
-        // Behind a load balancer, the two ends of a cut link take turns to miss each other.
-        let isInCutLink =
-            cluster.cutLinks.contains { $0.between.contains(name) }
-            || reports.contains { report in
-                report.observer.isEmpty && report.isOfMajority && report.finds(name)
-                    && cluster.nodes.contains { $0.isServing && report.misses($0.name) && $0.since ?? 0 < report.from }
-            }
+        let isInCutLink = isEndOfCutLink(name, in: cluster)
         let memberMisses = sureMisses(of: node, inLists: false, isInCutLink: isInCutLink)
         let listMisses = sureMisses(of: node, inLists: true, isInCutLink: isInCutLink)
         return (memberMisses + listMisses).sorted { $0.from < $1.from }
+    }
+
+    /// Whether a node is known, or seems, to be at one end of a cut link.
+    private func isEndOfCutLink(_ name: String, in cluster: Cluster) -> Bool {
+        if cluster.cutLinks.contains(where: { $0.between.contains(name) }) { return true }
+        // Behind a load balancer, the two ends of a cut link take turns to miss each other.
+        return reports.contains { report in
+            report.observer.isEmpty && report.isOfMajority && report.finds(name)
+                && cluster.nodes.contains { $0.isServing && report.misses($0.name) && $0.since ?? 0 < report.from }
+        }
     }
 
     /// The sure misses in one kind of report: node lists, or reports of queue members.
@@ -113,13 +121,7 @@ extension NodeEvidence {
         }
         // If another peer has just found the node, wait for that peer's next report before blaming the node.
         let wait = isInCutLink ? Self.peerWait.acrossCutLink : Self.peerWait.usual
-        let awaitsPeer = reports.contains { report in
-            let isFromPeer = !report.observer.isEmpty && report.observer != name
-            guard report.isList == isList, report.isOfMajority, isFromPeer, report.finds(name) else { return false }
-            guard lastMiss.from - report.from < wait, pulses[report.observer]?.fails != true else { return false }
-            let peerMayHaveMissedIt = misses.contains { $0.observer == report.observer || $0.observer.isEmpty }
-            return !peerMayHaveMissedIt
-        }
+        let awaitsPeer = hasPeerJustFound(name, despite: misses, within: wait)
         let failsHeartbeats = pulses[name]?.fails == true
         if awaitsPeer, !failsHeartbeats { return [] }
 
@@ -133,6 +135,20 @@ extension NodeEvidence {
         if misses.count >= requiredMisses { return misses }
         let hasTimedOut = misses.contains(where: \.hasWaited) && !isInCutLink
         return hasTimedOut ? misses : []
+    }
+
+    /// Whether a peer found the node shortly before the last of these misses, and has not missed it since.
+    private func hasPeerJustFound(_ name: String, despite misses: [Report], within wait: Milliseconds) -> Bool {
+        guard let lastMiss = misses.last else { return false }
+        return reports.contains { report in
+            let isFromPeer = !report.observer.isEmpty && report.observer != name
+            guard report.isList == lastMiss.isList, report.isOfMajority, isFromPeer, report.finds(name) else {
+                return false
+            }
+            guard lastMiss.from - report.from < wait, pulses[report.observer]?.fails != true else { return false }
+            let peerMayHaveMissedIt = misses.contains { $0.observer == report.observer || $0.observer.isEmpty }
+            return !peerMayHaveMissedIt
+        }
     }
 
     /// The reports in which a node has had no majority since it last had one, oldest first.
@@ -150,7 +166,7 @@ extension NodeEvidence {
         return reports.contains { pulse.since + Self.margin < $0.from && pulse.askedAt > $0.from + Self.margin }
     }
 
-    private func lastMembers(_ name: String) -> Report? { reports.last { !$0.isList && $0.reaches[name] != nil } }
+    private func lastMemberReport(_ name: String) -> Report? { reports.last { !$0.isList && $0.reaches[name] != nil } }
 
     /// The one node that made all of these reports; nil if several did, and empty if the observer is unknown.
     private func soleObserver(of reports: [Report]) -> String? {
@@ -160,7 +176,7 @@ extension NodeEvidence {
 
     // MARK: States, in order of precedence
 
-    private func stray(_ old: ClusterNode, _ misses: [Report]) -> Verdict? {
+    private func strayVerdict(_ old: ClusterNode, _ misses: [Report]) -> Verdict? {
         guard let times = alone[old.name], names.count > 1, misses.last?.from ?? 0 <= times.upperBound,
             pulses[old.name]?.isConfirmed != true
         else { return nil }
@@ -170,17 +186,10 @@ extension NodeEvidence {
     }
 
     /// The verdict for a node that does not respond to the console, and that no peer has reached since.
-    private func failing(_ old: ClusterNode, _ misses: [Report]) -> Verdict? {
+    private func unresponsiveVerdict(_ old: ClusterNode, _ misses: [Report]) -> Verdict? {
         guard let pulse = pulses[old.name], pulse.fails else { return nil }
         let since = pulse.since + (pulse.answer == .silent ? Self.margin : 0)
-        // A peer without a majority can still confirm the failure that the console sees, provided that it could reach
-        // this node until the failure began.
-        let newestFirst = reports.reversed().filter { $0.reaches[old.name] != nil && $0.to >= pulse.since }
-        let reportsSinceLastFound = newestFirst.prefix { !$0.finds(old.name) }
-        let firstLoss = reportsSinceLastFound.last {
-            $0.reaches[old.name] == .gone
-                && links[Pair($0.observer, old.name)]?.workedAt ?? 0 > pulse.since - Self.linkLifetime
-        }
+        let firstLoss = firstPeerLoss(of: old.name, during: pulse)
         let miss = misses.first { $0.to >= pulse.since } ?? (pulse.isConfirmed ? firstLoss : nil)
         let isMissed = miss != nil
         if !isMissed {
@@ -205,17 +214,28 @@ extension NodeEvidence {
             let wait = reports.contains(where: \.hasWaited) ? Self.refusalWait.whileStalled : Self.refusalWait.usual
             return pulse.askedAt - pulse.since > wait ? verdict : nil
         }
-        guard let state = ended(old, misses) else { return nil }
+        guard let state = stoppedOrDown(old, misses) else { return nil }
         verdict.state = state
         verdict.evidence = isMissed ? "refuses connections, and is unreachable from its peers" : "refuses connections"
         return verdict
     }
 
+    /// The first report that shows a node as gone while its heartbeats fail. Even a peer without a majority can confirm
+    /// the failure, provided that it could reach the node until the failure began.
+    private func firstPeerLoss(of name: String, during pulse: Pulse) -> Report? {
+        let newestFirst = reports.reversed().filter { $0.reaches[name] != nil && $0.to >= pulse.since }
+        let reportsSinceLastFound = newestFirst.prefix { !$0.finds(name) }
+        return reportsSinceLastFound.last {
+            $0.reaches[name] == .gone
+                && links[Pair($0.observer, name)]?.workedAt ?? 0 > pulse.since - Self.linkLifetime
+        }
+    }
+
     /// Whether a node that no longer runs is `stopped` on purpose or `down`; nil while waiting for the answer that
     /// decides it.
-    private func ended(_ old: ClusterNode, _ misses: [Report]) -> NodeState? {
+    private func stoppedOrDown(_ old: ClusterNode, _ misses: [Report]) -> NodeState? {
         if old.state == .stopped || old.state == .draining || drained[old.name] != nil { return .stopped }
-        guard old.state == .running, let memberReport = lastMembers(old.name), let firstMiss = misses.first,
+        guard old.state == .running, let memberReport = lastMemberReport(old.name), let firstMiss = misses.first,
             let lastMiss = misses.last
         else { return .down }
         // RabbitMQ has stopped before its Erlang VM, as in `rabbitmqctl stop_app` or a shutdown.
@@ -230,7 +250,7 @@ extension NodeEvidence {
     }
 
     /// The verdict for a node on the smaller side of a split brain.
-    private func split(_ old: ClusterNode) -> Verdict? {
+    private func splitBrainVerdict(_ old: ClusterNode) -> Verdict? {
         guard let separatedPeers = partitions[old.name], separatedPeers.count * 2 >= names.count, let listedAt else {
             return nil
         }
@@ -240,7 +260,7 @@ extension NodeEvidence {
     }
 
     /// The verdict for a node that a majority cannot reach.
-    private func missed(_ old: ClusterNode, _ misses: [Report], seenAt: Double) -> Verdict? {
+    private func missedVerdict(_ old: ClusterNode, _ misses: [Report], seenAt: Double) -> Verdict? {
         let name = old.name
         guard let firstMiss = misses.first, let lastMiss = misses.last else { return nil }
         // A response that was stalled by another node may describe any moment until it arrived, so date it by its end.
@@ -276,7 +296,7 @@ extension NodeEvidence {
         // A stalled list does not say which of the missing nodes it waited for.
         let mayHaveStalledList = lastMiss.hasWaited && ![.down, .stopped].contains(old.state)
         let isSilent = lastMiss.reaches[name] == .silent || mayHaveStalledList || old.state == .silent
-        guard let state = isSilent ? .silent : ended(old, misses) else { return nil }
+        guard let state = isSilent ? .silent : stoppedOrDown(old, misses) else { return nil }
         verdict.state = state
         verdict.evidence =
             state == .stopped
@@ -293,18 +313,13 @@ extension NodeEvidence {
     }
 
     /// The verdict for a node that cannot reach a majority, or that is missed only by nodes without a majority.
-    private func outnumbered(_ old: ClusterNode, in cluster: Cluster) -> Verdict? {
+    private func minorityVerdict(_ old: ClusterNode, in cluster: Cluster) -> Verdict? {
         let sightings = minorityReports(of: old.name)
         // Behind a load balancer, a report may have come from any node that it finds.
         let ownReports = sightings.filter { $0.observer.isEmpty ? showsOneSide($0) : $0.observer == old.name }
-        if ownReports.isEmpty, !sightings.isEmpty { return besideMinority(old, foundIn: sightings) }
+        if ownReports.isEmpty, !sightings.isEmpty { return besideMinorityVerdict(old, foundIn: sightings) }
         guard let first = ownReports.first, let last = ownReports.last else {
-            guard [.down, .stopped, .silent].contains(old.state), pulses[old.name] == nil,
-                let last = reports.last(where: { $0.misses(old.name) }),
-                !reports.contains(where: { $0.finds(old.name) && $0.from > old.since ?? 0 })
-            else { return nil }
-            return Verdict(
-                state: old.state, since: last.from, seenAt: last.from, evidence: old.evidence, seenFrom: last.observer)
+            return stillAway(old)
         }
         guard ownReports.count > 1 || last.hasWaited, pulses[old.name]?.fails != true else { return nil }
         let missedPeers = cluster.nodes.filter { last.misses($0.name) }
@@ -332,6 +347,16 @@ extension NodeEvidence {
         return verdict
     }
 
+    /// Renews the state of a node that is away and has no address, if reports keep missing it and none has found it.
+    private func stillAway(_ old: ClusterNode) -> Verdict? {
+        guard [.down, .stopped, .silent].contains(old.state), pulses[old.name] == nil,
+            let last = reports.last(where: { $0.misses(old.name) }),
+            !reports.contains(where: { $0.finds(old.name) && $0.from > old.since ?? 0 })
+        else { return nil }
+        return Verdict(
+            state: old.state, since: last.from, seenAt: last.from, evidence: old.evidence, seenFrom: last.observer)
+    }
+
     /// Whether all the nodes that a report finds are on one side. They are not if another report divides them
     /// differently, as across a cut link.
     private func showsOneSide(_ report: Report) -> Bool {
@@ -345,7 +370,7 @@ extension NodeEvidence {
 
     /// A node that is found only by a peer without a majority. It may still reach the nodes that the peer misses. Nil
     /// if the peer is not known, or if this node is polled too, because then its own answer will decide.
-    private func besideMinority(_ old: ClusterNode, foundIn sightings: [Report]) -> Verdict? {
+    private func besideMinorityVerdict(_ old: ClusterNode, foundIn sightings: [Report]) -> Verdict? {
         guard let first = sightings.first, let last = sightings.last, sightings.count > 1 || last.hasWaited,
             !last.observer.isEmpty, !reports.contains(where: { $0.observer == old.name })
         else { return nil }
@@ -355,7 +380,7 @@ extension NodeEvidence {
     }
 
     /// The verdict for a node that responds to the console, or that a peer reaches.
-    private func serving(_ old: ClusterNode, seenAt: Double, wasWell: Bool) -> Verdict? {
+    private func servingVerdict(_ old: ClusterNode, seenAt: Double, wasWell: Bool) -> Verdict? {
         let name = old.name
         let pulse = pulses[name].flatMap { $0.fails ? nil : $0 }
         let lastSighting = reports.last { $0.finds(name) }
@@ -378,25 +403,29 @@ extension NodeEvidence {
                     state: .degraded, since: times.lowerBound, seenAt: times.upperBound, notBefore: provenAt[name],
                     evidence: "is connected, but its quorum queue members are not running") : nil
         }
-        if !wasWell {
-            guard let lastSighting, lastSighting.to > seenAt else { return nil }
-            let requiresMajority = [.cutOff, .minority, .unknown].contains(old.state)
-            if requiresMajority, !lastSighting.isOfMajority { return nil }
-            // Peers list a node that was wiped as running, so one that returns must show that it has its data.
-            if let provenAt = provenAt[name], provenAt < seenAt {
-                let hasWaitedForProof = reports.contains {
-                    $0.finds(name) && $0.from > seenAt && lastSighting.from - $0.from > Self.dataProofWait
-                }
-                guard hasWaitedForProof else { return nil }
-            }
-            // The node stays in a minority until more than half of the nodes are up. Peers whose members are still
-            // starting do not count.
-            let upCount = lastSighting.reaches.values.count { $0 == .up }
-            if old.state == .minority, upCount * 2 <= lastSighting.reaches.count { return nil }
-        }
+        guard wasWell || hasReturned(old, lastSighting: lastSighting, awayAt: seenAt) else { return nil }
         return Verdict(
             state: .running, since: since, seenAt: time,
             evidence: pulses[name]?.isConfirmed == true ? "answers the other nodes, but not this console" : "")
+    }
+
+    /// Whether the last report that found a node proves that it serves again.
+    private func hasReturned(_ old: ClusterNode, lastSighting: Report?, awayAt seenAt: Double) -> Bool {
+        let name = old.name
+        guard let lastSighting, lastSighting.to > seenAt else { return false }
+        let requiresMajority = [.cutOff, .minority, .unknown].contains(old.state)
+        if requiresMajority, !lastSighting.isOfMajority { return false }
+        // Peers list a node that was wiped as running, so one that returns must show that it has its data.
+        if let provenAt = provenAt[name], provenAt < seenAt {
+            let hasWaitedForProof = reports.contains {
+                $0.finds(name) && $0.from > seenAt && lastSighting.from - $0.from > Self.dataProofWait
+            }
+            guard hasWaitedForProof else { return false }
+        }
+        // The node stays in a minority until more than half of the nodes are up. Peers whose members are still
+        // starting do not count.
+        let upCount = lastSighting.reaches.values.count { $0 == .up }
+        return old.state != .minority || upCount * 2 > lastSighting.reaches.count
     }
 
     /// When a node was last found, or answered the console.
@@ -417,50 +446,76 @@ extension NodeEvidence {
     /// The links that are cut between nodes that run, each with the first and the last time at which that is shown.
     func cutLinks(in cluster: Cluster, at now: Double) -> [Pair: (since: Double, seenAt: Double)] {
         let servingNodes = cluster.nodes.filter(\.isServing)
-        var cuts: [Pair: (since: Double, seenAt: Double)] = [:]
+        var cuts: [Pair: Sightings] = [:]
         let misses = reports.filter { $0.isOfMajority && $0.hasMiss }
-        for (node, other) in servingNodes.flatMap({ node in servingNodes.map { (node, $0) } })
-        where node.name != other.name {
-            let pair = Pair(node.name, other.name)
-            if let idle = links[pair]?.idle, idle.upperBound - idle.lowerBound > Self.minIdleTime,
-                now - idle.upperBound < Self.maxIdleAge,
-                idle.upperBound - max(node.since ?? 0, other.since ?? 0) > Self.trafficSettleTime
-            {
-                cuts[pair] = cuts[pair] ?? (idle.lowerBound - Self.idleLead, idle.upperBound - Self.trafficAge)
-            }
-            let isAlreadyCut = cluster.cutLinks.contains { $0.between == [pair.one, pair.other] }
-            for isList in [false, true] where !misses.isEmpty {
-                /// The first and the last time at which an observer has missed a node that others have found meanwhile.
-                func dispute(_ node: ClusterNode, by observer: String) -> (since: Double, seenAt: Double)? {
-                    let after = max(node.since ?? 0, observer.isEmpty ? 0 : links[pair]?.workedAt ?? 0)
-                    let ownMisses = misses.filter {
-                        $0.isList == isList && $0.observer == observer && $0.misses(node.name) && $0.from > after
-                    }
-                    guard let first = ownMisses.first, let last = ownMisses.last, now - last.to < Self.maxTroubleAge
-                    else {
-                        return nil
-                    }
-                    let isFound = reports.contains {
-                        $0.isList == isList && $0.isOfMajority && $0.finds(node.name)
-                            && $0.from > first.from + Self.margin
-                            && $0.to < max(last.from, last.to - Self.margin)
-                    }
-                    return isFound || isAlreadyCut ? (first.from, last.from) : nil
+        for node in servingNodes {
+            for other in servingNodes where other.name != node.name {
+                let pair = Pair(node.name, other.name)
+                if cuts[pair] == nil { cuts[pair] = cutShownByTraffic(between: node, and: other, at: now) }
+                let isAlreadyCut = cluster.cutLinks.contains { $0.between == [pair.one, pair.other] }
+                for isList in [false, true] where !misses.isEmpty {
+                    let inquiry = LinkInquiry(
+                        pair: pair, isAlreadyCut: isAlreadyCut, isList: isList, misses: misses, now: now)
+                    guard let times = cutShownByReports(from: node, to: other, inquiry) else { continue }
+                    if times.seenAt > cuts[pair]?.seenAt ?? -.infinity { cuts[pair] = times }
                 }
-                var times = dispute(other, by: node.name)
-                // Behind a load balancer the observer is unknown, so a cut link shows as alternating reports that miss
-                // one end and then the other.
-                if times == nil, let otherMissed = dispute(other, by: ""), let nodeMissed = dispute(node, by: ""),
-                    max(otherMissed.since, nodeMissed.since) < min(otherMissed.seenAt, nodeMissed.seenAt)
-                        || isAlreadyCut
-                {
-                    times = (max(otherMissed.since, nodeMissed.since), min(otherMissed.seenAt, nodeMissed.seenAt))
-                }
-                guard let times, times.seenAt > cuts[pair]?.seenAt ?? -.infinity else { continue }
-                cuts[pair] = times
             }
         }
         return cuts
+    }
+
+    /// The first and the last time at which something was shown.
+    private typealias Sightings = (since: Double, seenAt: Double)
+
+    /// A search for a cut of one link in one kind of report: node lists, or reports of queue members.
+    private struct LinkInquiry {
+        let pair: Pair
+        let isAlreadyCut: Bool
+        let isList: Bool
+        /// The reports of either kind in which a majority has missed a node.
+        let misses: [Report]
+        let now: Double
+    }
+
+    /// When lists have shown a link without traffic, if that has lasted long enough to prove a cut.
+    private func cutShownByTraffic(between node: ClusterNode, and other: ClusterNode, at now: Double) -> Sightings? {
+        guard let idle = links[Pair(node.name, other.name)]?.idle else { return nil }
+        let isLongEnough = idle.upperBound - idle.lowerBound > Self.minIdleTime
+        let isRecent = now - idle.upperBound < Self.maxIdleAge
+        let haveNodesSettled = idle.upperBound - max(node.since ?? 0, other.since ?? 0) > Self.trafficSettleTime
+        guard isLongEnough, isRecent, haveNodesSettled else { return nil }
+        return (since: idle.lowerBound - Self.idleLead, seenAt: idle.upperBound - Self.trafficAge)
+    }
+
+    /// When reports have shown that one node cannot reach another that is running.
+    private func cutShownByReports(from node: ClusterNode, to other: ClusterNode, _ inquiry: LinkInquiry) -> Sightings?
+    {
+        if let times = disputedMisses(of: other, by: node.name, inquiry) { return times }
+        // Behind a load balancer the observer is unknown, so a cut link shows as alternating reports that miss one end
+        // and then the other.
+        guard let otherMissed = disputedMisses(of: other, by: "", inquiry),
+            let nodeMissed = disputedMisses(of: node, by: "", inquiry)
+        else { return nil }
+        let since = max(otherMissed.since, nodeMissed.since)
+        let seenAt = min(otherMissed.seenAt, nodeMissed.seenAt)
+        return since < seenAt || inquiry.isAlreadyCut ? (since, seenAt) : nil
+    }
+
+    /// When an observer has missed a node that others have found meanwhile.
+    private func disputedMisses(of node: ClusterNode, by observer: String, _ inquiry: LinkInquiry) -> Sightings? {
+        let linkWorkedAt = observer.isEmpty ? 0 : links[inquiry.pair]?.workedAt ?? 0
+        let after = max(node.since ?? 0, linkWorkedAt)
+        let ownMisses = inquiry.misses.filter {
+            $0.isList == inquiry.isList && $0.observer == observer && $0.misses(node.name) && $0.from > after
+        }
+        guard let first = ownMisses.first, let last = ownMisses.last, inquiry.now - last.to < Self.maxTroubleAge else {
+            return nil
+        }
+        let isFound = reports.contains {
+            $0.isList == inquiry.isList && $0.isOfMajority && $0.finds(node.name)
+                && $0.from > first.from + Self.margin && $0.to < max(last.from, last.to - Self.margin)
+        }
+        return isFound || inquiry.isAlreadyCut ? (first.from, last.from) : nil
     }
 
     /// Whether the answers show a working link now.
@@ -474,24 +529,27 @@ extension NodeEvidence {
 
     /// Whether a node is silent, and the others have not given up on it yet. That takes them a minute.
     func hasHangingLists(_ cluster: Cluster, at now: Double) -> Bool {
-        let isWaiting = reports.contains { report in
-            guard report.hasWaited || report.reaches.values.contains(.silent), now - report.to < Self.maxTroubleAge
-            else {
-                return false
-            }
-            // Behind a load balancer, a fast answer may come from a node that reaches all.
-            let promptListCount = reports.count {
-                $0.observer == report.observer && $0.isList && !$0.hasWaited && $0.from > report.from
-            }
-            let mayAlternate = report.observer.isEmpty && !cluster.cutLinks.isEmpty
-            let requiredLists = mayAlternate ? Self.minPromptListsViaBalancer : 1
-            return promptListCount < requiredLists
-        }
+        let isWaiting = reports.contains { showsOngoingStall($0, in: cluster, at: now) }
         let isExplained = !cluster.cutLinks.isEmpty || cluster.nodes.contains { $0.state != .running }
         if isWaiting, isExplained || reports.contains(where: \.hasWaited) { return true }
         return cluster.nodes.contains { node in
             node.state == .silent && !reports.contains { $0.isList && !$0.hasWaited && $0.from > node.since ?? 0 }
         }
+    }
+
+    /// Whether a recent report has waited for a silent node, and too few prompt lists have followed it.
+    private func showsOngoingStall(_ report: Report, in cluster: Cluster, at now: Double) -> Bool {
+        guard report.hasWaited || report.reaches.values.contains(.silent), now - report.to < Self.maxTroubleAge
+        else {
+            return false
+        }
+        // Behind a load balancer, a fast answer may come from a node that reaches all.
+        let promptListCount = reports.count {
+            $0.observer == report.observer && $0.isList && !$0.hasWaited && $0.from > report.from
+        }
+        let mayAlternate = report.observer.isEmpty && !cluster.cutLinks.isEmpty
+        let requiredLists = mayAlternate ? Self.minPromptListsViaBalancer : 1
+        return promptListCount < requiredLists
     }
 
     /// Whether responses through a load balancer alternate between nodes that have different views of the cluster.

@@ -139,13 +139,10 @@ struct NodeEvidence: Sendable {
             // A queue that is being deleted has stopped all its members.
             guard members.values.contains(.up) else { break }
             if listedAt == nil { names.formUnion(members.keys) }
-            add(members, signal, isList: false)
+            addReport(members, signal, isList: false)
         case .list(let listed, let drained, let statistics):
             if isStray(listed, known: known), let name = listed.keys.first {
-                if alone[name] == nil { changedAt = signal.to }
-                let first = min(alone[name]?.lowerBound ?? .infinity, signal.from)
-                let last = max(alone[name]?.upperBound ?? 0, signal.from)
-                alone[name] = first...last
+                recordStrayList(from: name, signal)
             } else {
                 record(listed, drained: drained, statistics, signal)
             }
@@ -153,6 +150,13 @@ struct NodeEvidence: Sendable {
         guard signal.isAnswered else { return }
         if signal.from - heardAt > Self.maxBreak { heardSince = signal.from }
         heardAt = max(heardAt, signal.from)
+    }
+
+    private mutating func recordStrayList(from name: String, _ signal: NodeSignal) {
+        if alone[name] == nil { changedAt = signal.to }
+        let first = min(alone[name]?.lowerBound ?? .infinity, signal.from)
+        let last = max(alone[name]?.upperBound ?? 0, signal.from)
+        alone[name] = first...last
     }
 
     /// Whether a list comes from a stray node: one that has left its cluster and now lists only itself. The alternative
@@ -226,7 +230,7 @@ struct NodeEvidence: Sendable {
         {
             alone[name] = listedAt...listedAt
         }
-        let report = add(listed, signal, isList: true)
+        let report = addReport(listed, signal, isList: true)
         guard signal.from >= listedAt ?? -.infinity else { return }
         names = Set(listed.keys)
         listedAt = signal.from
@@ -239,7 +243,11 @@ struct NodeEvidence: Sendable {
         }
         guard let statistics else { return }
         partitions = statistics.partitions
-        let traffic = statistics.traffic
+        recordTraffic(statistics.traffic, signal)
+    }
+
+    /// Marks each link as working if traffic flows in both directions, and as idle if it flows in neither.
+    private mutating func recordTraffic(_ traffic: [String: [String: Bool]], _ signal: NodeSignal) {
         for (name, peers) in traffic {
             for (peer, flows) in peers where name < peer {
                 let pair = Pair(name, peer)
@@ -276,7 +284,8 @@ struct NodeEvidence: Sendable {
     }
 
     @discardableResult
-    private mutating func add(_ reaches: [String: NodeSignal.Reach], _ signal: NodeSignal, isList: Bool) -> Report {
+    private mutating func addReport(_ reaches: [String: NodeSignal.Reach], _ signal: NodeSignal, isList: Bool) -> Report
+    {
         let reachedNodes = reaches.filter { !$0.value.isMiss }.keys
         // A node always reaches itself. So if an unknown observer reaches only one node, it must be that node.
         let revealsObserver = signal.node.isEmpty && reachedNodes.count == 1 && reaches.count >= names.count
@@ -284,47 +293,67 @@ struct NodeEvidence: Sendable {
         let report = Report(
             observer: observer ?? signal.node, isList: isList, from: signal.from, to: signal.to, reaches: reaches,
             standing: standing(of: reaches, isList: isList, at: signal.from))
+        store(report)
+        for (name, reach) in reaches {
+            if !isList || name == report.observer { provenAt[name] = provenAt[name] ?? -.infinity }
+            if !isList { recordMemberState(reach, on: name, at: report.from) }
+            if report.finds(name) { recordFinding(of: name, as: reach, in: report) }
+        }
+        return report
+    }
+
+    /// Inserts a report in order, drops its observer's oldest one if there are too many, and notes whether it is news.
+    private mutating func store(_ report: Report) {
         let earlierIndices = reports.indices.filter {
-            reports[$0].observer == report.observer && reports[$0].isList == isList
+            reports[$0].observer == report.observer && reports[$0].isList == report.isList
         }
-        // Compare with several earlier reports if they came through a load balancer, because nodes with different views
-        // may answer in turn. Compare only the nodes that both reports have, because queues may have different members.
-        let comparedReports = earlierIndices.suffix(report.observer.isEmpty ? Self.comparedReportsViaBalancer : 1).map {
-            reports[$0]
-        }
-        func agrees(_ other: Report) -> Bool {
-            other.hasWaited == report.hasWaited
-                && reaches.allSatisfy { name, reach in (other.reaches[name] ?? reach) == reach }
-        }
-        // An observer's first report counts as a change only if it shows a node that is not up.
-        let isChange =
-            comparedReports.isEmpty ? reaches.values.contains { $0 != .up } : !comparedReports.contains(where: agrees)
-        if isChange { changedAt = signal.to }
+        if isChange(report, after: earlierIndices.map { reports[$0] }) { changedAt = report.to }
         let maxKept = report.observer.isEmpty ? Self.keptReports.viaBalancer : Self.keptReports.ofNode
         if earlierIndices.count >= maxKept { reports.remove(at: earlierIndices[0]) }
         reports.insert(report, at: reports.lastIndex { $0.from <= report.from }.map { $0 + 1 } ?? 0)
-        for (name, reach) in reaches {
-            if !isList || name == report.observer { provenAt[name] = provenAt[name] ?? -.infinity }
-            if !isList, report.from >= stopped[name]?.upperBound ?? 0,
-                reach != .stopped || report.from > provenAt[name] ?? 0
-            {
-                stopped[name] = reach == .stopped ? (stopped[name]?.lowerBound ?? report.from)...report.from : nil
-            }
-            guard report.finds(name) else { continue }
-            // A report that reaches exactly half of the nodes may be trusted about the other half, but it does not
-            // prove that the reached nodes have a majority.
-            let isHalf = reachedNodes.count * 2 == reaches.count
-            if report.isOfMajority, !isHalf, reach == .up { foundAt[name] = max(foundAt[name] ?? 0, report.from) }
-            let provesData = isList ? name == report.observer : reach == .up
-            if provesData {
-                provenAt[name] = max(provenAt[name] ?? 0, report.from)
-                if report.from > alone[name]?.upperBound ?? .infinity { alone[name] = nil }
-            }
-            guard !report.observer.isEmpty, name != report.observer else { continue }
-            let pair = Pair(name, report.observer)
-            links[pair] = (max(links[pair]?.workedAt ?? 0, report.from), nil)
+    }
+
+    /// Whether a report differs from the earlier ones of the same observer and kind.
+    private func isChange(_ report: Report, after earlierReports: [Report]) -> Bool {
+        // Compare with several earlier reports if they came through a load balancer, because nodes with different views
+        // may answer in turn.
+        let comparedReports = earlierReports.suffix(report.observer.isEmpty ? Self.comparedReportsViaBalancer : 1)
+        // An observer's first report counts as a change only if it shows a node that is not up.
+        if comparedReports.isEmpty { return report.reaches.values.contains { $0 != .up } }
+        // Compare only the nodes that both reports have, because queues may have different members.
+        func agrees(_ other: Report) -> Bool {
+            other.hasWaited == report.hasWaited
+                && report.reaches.allSatisfy { name, reach in (other.reaches[name] ?? reach) == reach }
         }
-        return report
+        return !comparedReports.contains(where: agrees)
+    }
+
+    /// Starts, extends or ends the time in which a node's queue members are stopped. Ignores an outdated report.
+    private mutating func recordMemberState(_ reach: NodeSignal.Reach, on name: String, at time: Double) {
+        guard time >= stopped[name]?.upperBound ?? 0 else { return }
+        if reach != .stopped {
+            stopped[name] = nil
+        } else if time > provenAt[name] ?? 0 {
+            stopped[name] = (stopped[name]?.lowerBound ?? time)...time
+        }
+    }
+
+    /// Records what a report proves about a node that it has found: that the node is with the majority, that it has its
+    /// data, and that its link to the observer works.
+    private mutating func recordFinding(of name: String, as reach: NodeSignal.Reach, in report: Report) {
+        // A report that reaches exactly half of the nodes may be trusted about the other half, but it does not
+        // prove that the reached nodes have a majority.
+        let reachedCount = report.reaches.values.count { !$0.isMiss }
+        let isHalf = reachedCount * 2 == report.reaches.count
+        if report.isOfMajority, !isHalf, reach == .up { foundAt[name] = max(foundAt[name] ?? 0, report.from) }
+        let provesData = report.isList ? name == report.observer : reach == .up
+        if provesData {
+            provenAt[name] = max(provenAt[name] ?? 0, report.from)
+            if report.from > alone[name]?.upperBound ?? .infinity { alone[name] = nil }
+        }
+        guard !report.observer.isEmpty, name != report.observer else { return }
+        let pair = Pair(name, report.observer)
+        links[pair] = (max(links[pair]?.workedAt ?? 0, report.from), nil)
     }
 }
 

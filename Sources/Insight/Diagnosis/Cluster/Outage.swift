@@ -65,22 +65,8 @@ extension ClusterLog.Queue {
         }
         .map(track.time)
         guard let firstConfirm = confirms.first, firstConfirm < begin else { return .idle }
-        var pausesBefore: [Double] = []
-        var longestPause: (from: Double, to: Double)?
-        // The longest pause that overlaps a gap in the recording.
-        var longestUnrecordedPause = 0.0
-        for (earlier, later) in zip(confirms, confirms.dropFirst()) {
-            let pause = later - earlier
-            if later < begin {
-                pausesBefore.append(pause)
-            } else if earlier < incident.at + Self.reach, pause > (longestPause.map { $0.to - $0.from } ?? 0) {
-                if track.hasHole(from: earlier, to: later) {
-                    longestUnrecordedPause = max(longestUnrecordedPause, pause)
-                } else {
-                    longestPause = (earlier, later)
-                }
-            }
-        }
+        let (pausesBefore, longestPause, longestUnrecordedPause) = Self.pauses(
+            between: confirms, in: track, around: incident)
         let usualPause = pausesBefore.suffix(isDemo ? Self.demoPauses : .max).max() ?? 0
         // Add the width of one bucket, because the times of confirms are only that precise.
         let threshold = usualPause * Self.pauseMargin + ConfirmTrack.width
@@ -96,6 +82,29 @@ extension ClusterLog.Queue {
             return longestUnrecordedPause > threshold ? .notMeasured : .none
         }
         return .ended(from: longestPause.from, to: longestPause.to)
+    }
+
+    /// The lengths of the pauses before an incident, and the longest pause that the incident may have caused.
+    private static func pauses(between confirms: [Double], in track: ConfirmTrack, around incident: Incident) -> (
+        before: [Double], longest: (from: Double, to: Double)?, longestUnrecorded: Double
+    ) {
+        var pausesBefore: [Double] = []
+        var longestPause: (from: Double, to: Double)?
+        // The longest pause that overlaps a gap in the recording.
+        var longestUnrecordedPause = 0.0
+        for (earlier, later) in zip(confirms, confirms.dropFirst()) {
+            let pause = later - earlier
+            if later < incident.earliest {
+                pausesBefore.append(pause)
+            } else if earlier < incident.at + Self.reach, pause > (longestPause.map { $0.to - $0.from } ?? 0) {
+                if track.hasHole(from: earlier, to: later) {
+                    longestUnrecordedPause = max(longestUnrecordedPause, pause)
+                } else {
+                    longestPause = (earlier, later)
+                }
+            }
+        }
+        return (pausesBefore, longestPause, longestUnrecordedPause)
     }
 }
 

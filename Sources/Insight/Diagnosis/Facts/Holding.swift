@@ -36,41 +36,49 @@ extension QueueFacts {
         guard latest.unacked > 0, hasConsumers, facts.hasCounters, isServing else { return [] }
         let queueStall = isCounted ? history.stalledFor : 0
         return consumers.filter(\.info.isCounted).compactMap { consumer in
-            // A channel's figures cover all its consumers, including those of other queues. So its stall time is used
-            // only if this is its only consumer.
-            let channelUnacked = consumer.channel?.last?.unacked
-            let isOnlyConsumerOfChannel =
-                consumer.info.channelDetails?.name.flatMap { facts.observed.channels[$0]?.info.consumerCount } == 1
-            let channelStall = isOnlyConsumerOfChannel ? consumer.channel?.stalledFor ?? 0 : 0
-            let seconds = max(
-                channelUnacked == 0 ? 0 : queueStall,
-                min(channelStall, history.duration { $0.unacked > 0 } + facts.lag))
-            // The consumer cannot hold more than its channel, its queue or its prefetch allows.
-            let held = min(channelUnacked ?? .max, latest.unacked, consumer.prefetch ?? .max)
-            return seconds > 0 ? Stall(consumer: consumer, held: held, seconds: seconds) : nil
+            stall(of: consumer, queueStall: queueStall)
         }.sorted { $0.seconds > $1.seconds }
+    }
+
+    /// Nil if the consumer is not stalled. `queueStall` is for how long the queue as a whole has been.
+    private func stall(of consumer: Consumer, queueStall: Seconds) -> Stall? {
+        // A channel's figures cover all its consumers, including those of other queues. So its stall time is used
+        // only if this is its only consumer.
+        let channelUnacked = consumer.channel?.last?.unacked
+        let isOnlyConsumerOfChannel =
+            consumer.info.channelDetails?.name.flatMap { facts.observed.channels[$0]?.info.consumerCount } == 1
+        let channelStall = isOnlyConsumerOfChannel ? consumer.channel?.stalledFor ?? 0 : 0
+        let seconds = max(
+            channelUnacked == 0 ? 0 : queueStall,
+            min(channelStall, history.duration { $0.unacked > 0 } + facts.lag))
+        // The consumer cannot hold more than its channel, its queue or its prefetch allows.
+        let held = min(channelUnacked ?? .max, latest.unacked, consumer.prefetch ?? .max)
+        return seconds > 0 ? Stall(consumer: consumer, held: held, seconds: seconds) : nil
     }
 
     /// The stalls of AMQP 1.0 links and MQTT clients, whose deliveries the broker's counters do not include.
     var uncountedStalls: [(client: Client, held: Int, seconds: Seconds)] {
         guard latest.unacked > 0 else { return [] }
         let queueUnchangedFor = min(total.notFallenFor, history.map(\.unacked).unchangedFor)
-        let linkStalls = (facts.consumingLinks[id] ?? []).compactMap { client, history -> (Client, Int, Seconds)? in
+        return linkStalls(queueUnchangedFor: queueUnchangedFor) + mqttStalls(queueUnchangedFor: queueUnchangedFor)
+    }
+
+    private func linkStalls(queueUnchangedFor: Seconds) -> [(client: Client, held: Int, seconds: Seconds)] {
+        (facts.consumingLinks[id] ?? []).compactMap { client, history in
             guard let held = history.last?.unsettled, held > 0 else { return nil }
-            return (
-                client, held, quietTime(of: history.map { [$0.deliveryCount, $0.unsettled] }, or: queueUnchangedFor)
-            )
+            let progress = history.map { [$0.deliveryCount, $0.unsettled] }
+            return (client, held, quietTime(of: progress, or: queueUnchangedFor))
         }
-        let mqttStalls = consumers.compactMap { consumer -> (Client, Int, Seconds)? in
+    }
+
+    private func mqttStalls(queueUnchangedFor: Seconds) -> [(client: Client, held: Int, seconds: Seconds)] {
+        consumers.compactMap { consumer in
             guard let client = consumer.client, let sentBytes = facts.observed.connections[client.connection]?.sent,
                 sentBytes.last != nil
             else { return nil }
-            return (
-                client, latest.unacked,
-                quietTime(of: sentBytes.map { $0 / Self.minMQTTMessageSize }, or: queueUnchangedFor)
-            )
+            let progress = sentBytes.map { $0 / Self.minMQTTMessageSize }
+            return (client, latest.unacked, quietTime(of: progress, or: queueUnchangedFor))
         }
-        return linkStalls + mqttStalls
     }
 
     /// For how long a figure has been unchanged. If it was never seen to change, it may have been unchanged for longer

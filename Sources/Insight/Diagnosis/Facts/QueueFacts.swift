@@ -186,6 +186,21 @@ final class QueueFacts {
     /// publish rate.
     private var hasConsumedSibling: Bool {
         guard let routing = facts.routing, let ownBindings = routing.bindingsToQueue[id] else { return false }
+        let siblings = consumedSiblings(sharing: ownBindings, routing)
+        guard !siblings.isEmpty else { return false }
+        // A sibling without a history has not been read yet, and may get all of the messages.
+        let span = min(history.span, siblings.map(\.history.span).min() ?? 0, facts.periods.trend)
+        if span < facts.lag + facts.comparableTime { return true }
+        // An import into this queue alone distorts the longer windows, and a pause distorts the shorter ones.
+        return [span, span / 2, span / 8].contains { window in
+            let siblingRate = siblings.reduce(0) { $0 + $1.published.rate(over: window) }
+            guard siblingRate > 0 || window == span else { return false }
+            return siblingRate >= Self.sameTrafficShare * published.rate(over: window)
+        }
+    }
+
+    /// The queues with consumers that have a binding which matches the same messages as one of these.
+    private func consumedSiblings(sharing ownBindings: [BindingInfo], _ routing: RoutingTable) -> [QueueFacts] {
         let candidates = Set(ownBindings.map(\.sourceID)).flatMap { routing.exchanges[$0]?.bindings ?? [] }
         func overlapsOwnBindings(_ binding: BindingInfo) -> Bool {
             let hasSameKey = ownBindings.contains {
@@ -199,17 +214,7 @@ final class QueueFacts {
             binding.destinationType == .queue && facts.queue(binding.destinationID)?.hasConsumers == true
                 && overlapsOwnBindings(binding)
         }
-        let siblings = Set(siblingBindings.map(\.destinationID)).compactMap(facts.queue)
-        guard !siblings.isEmpty else { return false }
-        // A sibling without a history has not been read yet, and may get all of the messages.
-        let span = min(history.span, siblings.map(\.history.span).min() ?? 0, facts.periods.trend)
-        if span < facts.lag + facts.comparableTime { return true }
-        // An import into this queue alone distorts the longer windows, and a pause distorts the shorter ones.
-        return [span, span / 2, span / 8].contains { window in
-            let siblingRate = siblings.reduce(0) { $0 + $1.published.rate(over: window) }
-            guard siblingRate > 0 || window == span else { return false }
-            return siblingRate >= Self.sameTrafficShare * published.rate(over: window)
-        }
+        return Set(siblingBindings.map(\.destinationID)).compactMap(facts.queue)
     }
 
     // MARK: Dead letters

@@ -135,6 +135,13 @@ package enum Gap: Hashable, Sendable, Codable {
     }
 
     static func all(_ facts: Facts) -> [Gap] {
+        let requestGaps = ofRequests(facts)
+        if Source.allCases.contains(where: facts.observed.isAwaited) { return [.notRead] + requestGaps }
+        return requestGaps + ofAccess(facts) + ofObservation(facts) + ofCounters(facts)
+    }
+
+    /// The lists, objects and nodes about which the broker has not answered.
+    private static func ofRequests(_ facts: Facts) -> [Gap] {
         let observed = facts.observed
         var gaps = Source.allCases.compactMap { source in
             observed.failures[source].map { Gap.failed(source, reason: $0) }
@@ -146,9 +153,13 @@ package enum Gap: Hashable, Sendable, Codable {
         if let failure = observed.detailFailure, facts.now - failure.at < facts.periods.long {
             gaps.append(.detailsFailed(reason: failure.reason))
         }
-        if Source.allCases.contains(where: observed.isAwaited) {
-            return [.notRead] + gaps
-        }
+        return gaps
+    }
+
+    /// What the broker does not report, or does not show to this user.
+    private static func ofAccess(_ facts: Facts) -> [Gap] {
+        let observed = facts.observed
+        var gaps: [Gap] = []
         if observed.failures[.nodes] == nil, observed.nodes.contains(where: { $0.state.isServing && $0.alarms == nil })
         {
             gaps.append(.alarmsUnknown)
@@ -157,6 +168,13 @@ package enum Gap: Hashable, Sendable, Codable {
         let closedVhosts = observed.vhosts.values.filter(\.info.isClosed).map(\.info.name).sorted()
         if !closedVhosts.isEmpty { gaps.append(.closedVhosts(closedVhosts)) }
         if observed.broker?.seesAllClients == false { gaps.append(.otherUsersClients) }
+        return gaps
+    }
+
+    /// The objects that have not been read yet, or not for long enough.
+    private static func ofObservation(_ facts: Facts) -> [Gap] {
+        let observed = facts.observed
+        var gaps: [Gap] = []
         let unreadSuspects = facts.suspects.filter { $0.isFirst && $0.isUrgent }
         if !unreadSuspects.isEmpty { gaps.append(.suspectsUnread(Queues(unreadSuspects.map(\.id)))) }
         let awaitsList = facts.doubts.contains { $0.awaitsSecondReading(observed) }
@@ -167,6 +185,13 @@ package enum Gap: Hashable, Sendable, Codable {
         if !brieflyObservedQueues.isEmpty {
             gaps.append(.observedBriefly(Queues(brieflyObservedQueues), ids: brieflyObservedQueues))
         }
+        return gaps
+    }
+
+    /// The losses that the broker's figures cannot show.
+    private static func ofCounters(_ facts: Facts) -> [Gap] {
+        let observed = facts.observed
+        var gaps: [Gap] = []
         let droppingQueues = facts.queues.filter { $0.rules.messageTTL != nil || $0.reachedLimit != nil }
         if facts.stableFor < facts.periods.recent, !droppingQueues.isEmpty {
             gaps.append(.countersUnsettled(Queues(droppingQueues.map(\.id))))

@@ -40,16 +40,26 @@ package struct ProblemLog: Sendable, Codable {
     }
 
     mutating func update(with detections: [Detection], _ facts: Facts) {
-        let now = facts.now
         let hadNoProblems = open.isEmpty
         var previousProblems = Dictionary(open.map { ($0.key, $0) }) { $1 }
         open = detections.uniqued(on: \.key).map { detection in
             Problem(detection, continuing: previousProblems.removeValue(forKey: detection.key), facts)
         }
+        endOrKeep(undetected: Array(previousProblems.values), facts)
+        for index in open.indices where open[index].lacksFreshData(facts.observed) { open[index].freshness = .stale }
+        sortOpenProblems()
+        linkToCauses(slack: facts.periods.recent)
+        let hasCoverageChanged = updateCoverage(facts)
+        if !hadNoProblems || !open.isEmpty || hasCoverageChanged { revision += 1 }
+    }
+
+    /// Ends the problems that their rules no longer find, or keeps them open until that is certain.
+    private mutating func endOrKeep(undetected: [Problem], _ facts: Facts) {
+        let now = facts.now
         let newSubjects = Set(open.filter { $0.foundAt == now && $0.severity > .info }.map(\.subject))
         // A problem of the whole broker is superseded once the object at fault is found.
         let newKinds = Set(open.filter { $0.foundAt == now }.map(\.kind))
-        let undetectedProblems = previousProblems.values.sorted {
+        let undetectedProblems = undetected.sorted {
             ($0.foundAt, $0.subject.id) < ($1.foundAt, $1.subject.id)
         }
         for var problem in undetectedProblems {
@@ -67,10 +77,15 @@ package struct ProblemLog: Sendable, Codable {
                 && facts.observed.queues[problem.subject.id] == nil
             ended = ended.suffix(Self.maxEnded - 1) + [problem]
         }
-        for index in open.indices where open[index].lacksFreshData(facts.observed) { open[index].freshness = .stale }
+    }
+
+    private mutating func sortOpenProblems() {
         let rankByKind = Dictionary(uniqueKeysWithValues: zip(Problem.Kind.allCases, 0...))
         open.sort { (rankByKind[$0.kind] ?? 0, $0.subject.id) < (rankByKind[$1.kind] ?? 0, $1.subject.id) }
-        link(slack: facts.periods.recent)
+    }
+
+    /// Updates what was not checked or not counted, and the roles of the queues. Returns whether any of that changed.
+    private mutating func updateCoverage(_ facts: Facts) -> Bool {
         let previousState = (notChecked, roles, uncounted, uncountedProtocols, hasLooked)
         notChecked = Gap.all(facts)
         let nonWorkQueues = facts.queues.filter { $0.latest.total > 0 && $0.role != .work }
@@ -78,11 +93,7 @@ package struct ProblemLog: Sendable, Codable {
         uncounted = UncountedTraffic.all(facts)
         uncountedProtocols = UncountedTraffic.protocols(facts)
         hasLooked = hasLooked || !notChecked.contains { $0.isOfFirstLook }
-        if !hadNoProblems || !open.isEmpty
-            || previousState != (notChecked, roles, uncounted, uncountedProtocols, hasLooked)
-        {
-            revision += 1
-        }
+        return previousState != (notChecked, roles, uncounted, uncountedProtocols, hasLooked)
     }
 
     /// Whether a problem that its rule no longer finds has ended. It has ended once newer readings have not shown it
@@ -107,7 +118,7 @@ package struct ProblemLog: Sendable, Codable {
 
     /// Sets each problem's parent to the first problem that explains it. If that problem has a parent itself, that
     /// parent is used.
-    private mutating func link(slack: Seconds) {
+    private mutating func linkToCauses(slack: Seconds) {
         var causesByObject: [BrokerObject: [Int]] = [:]
         var clusterCauses: [Int] = []
         for (index, problem) in open.enumerated() {

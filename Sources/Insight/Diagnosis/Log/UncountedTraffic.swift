@@ -34,55 +34,78 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
 
     static func all(_ facts: Facts) -> [QueueID: UncountedTraffic] {
         var traffic: [QueueID: UncountedTraffic] = [:]
-        func add(_ rate: Rate, into queues: some Sequence<QueueID>) {
+        // No counter includes the dead letters that arrive in a queue.
+        for id in facts.deadLetterSources.keys where (facts.observed.queues[id]?.latest?.total ?? 0) > 0 {
+            traffic[id] = UncountedTraffic(incoming: .unknown)
+        }
+        guard facts.observed.broker?.isRabbitMQ == true else { return traffic }
+        for (queues, rate) in linkInflows(facts) + mqttInflows(facts) + localShovelInflows(facts) {
             for id in queues { traffic[id, default: UncountedTraffic()].incoming = traffic[id]?.incoming + rate }
         }
-        func routedQueues(from exchange: String, key: String?, in vhost: String) -> (queues: [QueueID], isExact: Bool) {
-            let route = facts.routing?.route(
-                from: ObjectID(vhost: vhost, name: exchange), keys: key.map { [Array($0.utf8)] })
-            return (route?.queues.map { QueueID(vhost: vhost, name: $0.wrappedValue) } ?? [], route?.isExact == true)
-        }
-        // No counter includes the dead letters that arrive in a queue.
-        let deadLetterTargets = facts.deadLetterSources.keys.filter {
-            (facts.observed.queues[$0]?.latest?.total ?? 0) > 0
-        }
-        add(.unknown, into: deadLetterTargets)
-        guard facts.observed.broker?.isRabbitMQ == true else { return traffic }
-        var vhostsByProtocol: (mqtt: Set<String>, stream: Set<String>) = ([], [])
-        for connection in facts.observed.connections.values {
-            guard let vhost = connection.info.vhost else { continue }
-            if connection.info.isMQTT { vhostsByProtocol.mqtt.insert(vhost) }
-            if connection.info.protocol == "stream" { vhostsByProtocol.stream.insert(vhost) }
-            for link in connection.links.values where link.last?.isConsumer == false {
-                // RabbitMQ, "AMQP 1.0": /queues/NAME, /exchanges/NAME or /exchanges/NAME/KEY.
-                let parts = (link.last?.address ?? "").split(separator: "/").compactMap {
-                    String($0).removingPercentEncoding
-                }
-                guard parts.count > 1 else { continue }
-                let (queues, isExact) =
-                    parts[0] == "queues"
-                    ? routedQueues(from: "", key: parts[1], in: vhost)
-                    : routedQueues(from: parts[1], key: parts.dropFirst(2).first, in: vhost)
-                add(isExact ? rate(of: link, facts) : .unknown, into: queues)
-            }
-        }
-        for vhost in vhostsByProtocol.mqtt {
-            add(.unknown, into: routedQueues(from: "amq.topic", key: nil, in: vhost).queues)
-        }
-        for shovel in facts.observed.shovels.values.map(\.forwarder) where shovel.destinationProtocol == "local" {
-            add(.unknown, into: facts.targets(of: shovel) ?? [])
-        }
+        let streamVhosts = vhosts(withClients: { $0.protocol == "stream" }, facts)
         for (id, record) in facts.observed.queues.records {
-            if record.type == .stream, vhostsByProtocol.stream.contains(id.vhost) {
+            if record.type == .stream, streamVhosts.contains(id.vhost) {
                 traffic[id] = UncountedTraffic(incoming: .unknown, outgoing: .unknown)
-            } else if let uncountedConsumers = record.consumers?.count(where: { !$0.isCounted }), uncountedConsumers > 0
-            {
-                let rates = (facts.consumingLinks[id] ?? []).map { rate(of: $0.history, facts) }
-                traffic[id, default: UncountedTraffic()].outgoing =
-                    rates.count == uncountedConsumers ? rates.reduce(nil, +) : .unknown
+            } else if let rate = outgoingRate(of: id, record, facts) {
+                traffic[id, default: UncountedTraffic()].outgoing = rate
             }
         }
         return traffic
+    }
+
+    /// Uncounted messages that reach each of some queues.
+    private typealias Inflow = (queues: [QueueID], rate: Rate)
+
+    /// What AMQP 1.0 links publish.
+    private static func linkInflows(_ facts: Facts) -> [Inflow] {
+        facts.observed.connections.values.flatMap { connection -> [Inflow] in
+            guard let vhost = connection.info.vhost else { return [] }
+            return connection.links.values.compactMap { inflow(from: $0, in: vhost, facts) }
+        }
+    }
+
+    private static func inflow(from link: Timeline<Link>, in vhost: String, _ facts: Facts) -> Inflow? {
+        guard let latest = link.last, !latest.isConsumer else { return nil }
+        // RabbitMQ, "AMQP 1.0": /queues/NAME, /exchanges/NAME or /exchanges/NAME/KEY.
+        let parts = (latest.address ?? "").split(separator: "/").compactMap { String($0).removingPercentEncoding }
+        guard parts.count > 1 else { return nil }
+        let (queues, isExact) =
+            parts[0] == "queues"
+            ? routedQueues(from: "", key: parts[1], in: vhost, facts)
+            : routedQueues(from: parts[1], key: parts.dropFirst(2).first, in: vhost, facts)
+        return (queues, isExact ? rate(of: link, facts) : .unknown)
+    }
+
+    private static func mqttInflows(_ facts: Facts) -> [Inflow] {
+        vhosts(withClients: \.isMQTT, facts).map { vhost in
+            (routedQueues(from: "amq.topic", key: nil, in: vhost, facts).queues, .unknown)
+        }
+    }
+
+    private static func localShovelInflows(_ facts: Facts) -> [Inflow] {
+        let localShovels = facts.observed.shovels.values.map(\.forwarder).filter { $0.destinationProtocol == "local" }
+        return localShovels.map { (facts.targets(of: $0) ?? [], .unknown) }
+    }
+
+    /// The deliveries to a queue's uncounted consumers; nil if it has none.
+    private static func outgoingRate(of id: QueueID, _ record: QueueRecord, _ facts: Facts) -> Rate? {
+        guard let uncountedConsumers = record.consumers?.count(where: { !$0.isCounted }), uncountedConsumers > 0 else {
+            return nil
+        }
+        let rates = (facts.consumingLinks[id] ?? []).map { rate(of: $0.history, facts) }
+        return rates.count == uncountedConsumers ? rates.reduce(nil, +) : .unknown
+    }
+
+    private static func vhosts(withClients matches: (ConnectionInfo) -> Bool, _ facts: Facts) -> Set<String> {
+        Set(facts.observed.connections.values.map(\.info).filter(matches).compactMap(\.vhost))
+    }
+
+    private static func routedQueues(from exchange: String, key: String?, in vhost: String, _ facts: Facts) -> (
+        queues: [QueueID], isExact: Bool
+    ) {
+        guard let routing = facts.routing else { return ([], false) }
+        let route = routing.route(from: ObjectID(vhost: vhost, name: exchange), keys: key.map { [Array($0.utf8)] })
+        return (route.queues.map { QueueID(vhost: vhost, name: $0.wrappedValue) }, route.isExact)
     }
 
     private static func rate(of link: Timeline<Link>, _ facts: Facts) -> Rate {

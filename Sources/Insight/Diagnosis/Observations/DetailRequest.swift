@@ -85,8 +85,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
 
     static func aboutClients(_ facts: Facts) -> [ClientQuestion] {
         guard facts.observed.broker?.isRabbitMQ == true else { return [] }
-        let pasts = (channels(facts) + vhosts(facts)).map { ClientQuestion(request: $0) }
-        return pasts + nodes(facts) + links(facts) + channelCounts(facts) + users(facts)
+        let pasts = (channelRequests(facts) + vhostRequests(facts)).map { ClientQuestion(request: $0) }
+        return pasts + nodeQuestions(facts) + linkQuestions(facts) + channelCountQuestions(facts) + userQuestions(facts)
     }
 
     static func suspects(_ facts: Facts) -> [Suspect] {
@@ -94,13 +94,13 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         let canScreen = observed.readAt[.settings] != nil && observed.overview?.statisticsDisabled != true
         let keepsSamples = observed.broker?.isRabbitMQ == true && facts.hasCounters
         let canRankQueues = observed.isScreened ? canScreen : keepsSamples
-        guard canRankQueues else { return owners(facts) }
+        guard canRankQueues else { return exclusiveQueueToIdentify(facts) }
         let rankedSuspects = observed.queues.records.compactMap { id, record -> Suspect? in
             guard record.type != .stream else { return nil }
             let rank = observed.isScreened ? rank(screened: id, record, facts) : rank(record, facts)
             return rank.map { Suspect(id: id, rank: $0, isFirst: record.askedAt == nil) }
         }
-        return (rankedSuspects + workQueuesOfHeldTasks(facts) + owners(facts)).uniqued(on: \.id)
+        return (rankedSuspects + workQueuesOfHeldTasks(facts) + exclusiveQueueToIdentify(facts)).uniqued(on: \.id)
     }
 
     /// The work queues whose scheduling queues hold tasks. Those tasks may be retries, which only the work queue's
@@ -142,36 +142,39 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         let entry = screening.entry
         let isTroubled = facts.troubled.contains(.queue(id)) || record.isListedAsDown
         let unaccountedDeliveries = entry.delivered.asCount - entry.settled.asCount - latest.unacked
-        let hasStopped =
-            screening.settledAt.map { (facts.patience...facts.periods.trend).contains(facts.now - $0) } == true
+        let sinceSettled = facts.now - (screening.settledAt ?? -.infinity)
+        let hasStopped = (facts.patience...facts.periods.trend).contains(sinceSettled)
         guard latest.total > 0 || unaccountedDeliveries > 0 || isTroubled || hasStopped else { return nil }
         if let askedAt = record.askedAt {
-            // If the broker keeps no samples, only frequent readings can build a history.
-            let needsOwnSamples = facts.observed.broker?.isRabbitMQ != true
             let mayHaveChanged = screening.changedAt > askedAt || record.mayChangeUnseen
-            let needsRereading = mayHaveChanged || record.isListedAsDown
             // A stalled queue needs no frequent readings, because its counts show at once when it moves again.
-            let isMoving = isTroubled && needsRereading
-            let pause = isMoving || needsOwnSamples ? facts.scaled(rereadPause) : facts.patience
+            let needsRereading = mayHaveChanged || record.isListedAsDown
+            let pause = pauseBetweenReadings(isUrgent: isTroubled && needsRereading, facts)
             guard mayHaveChanged || isTroubled || hasStopped, facts.now - askedAt >= pause else { return nil }
         }
-        // A healthy delay queue empties itself, so it need not be read.
-        if let queue = facts.queue(id), queue.role == .delay, queue.rules.messageTTL != nil,
-            !queue.deadLetterFate.isLost,
-            queue.reachedLimit == nil, queue.failingSources.isEmpty, !isTroubled
-        {
-            return nil
-        }
-        let isSettling = screening.settledAt.map { facts.now - $0 < facts.scaled(workingTime) } == true
+        if isHealthyDelayQueue(id, facts), !isTroubled { return nil }
+        let isSettling = sinceSettled < facts.scaled(workingTime)
         if latest.unacked > 0, !isSettling { return record.askedAt == nil ? .holding : .doubtful }
         if isTroubled { return .troubled }
         if latest.ready > 0 { return record.askedAt == nil ? .doubtful : .changed }
         return latest.total > 0 && unaccountedDeliveries <= 0 ? nil : .idle
     }
 
+    /// Whether a queue is a delay queue that empties itself, so that it need not be read.
+    private static func isHealthyDelayQueue(_ id: QueueID, _ facts: Facts) -> Bool {
+        guard let queue = facts.queue(id), queue.role == .delay, queue.rules.messageTTL != nil else { return false }
+        return !queue.deadLetterFate.isLost && queue.reachedLimit == nil && queue.failingSources.isEmpty
+    }
+
+    private static func pauseBetweenReadings(isUrgent: Bool, _ facts: Facts) -> Seconds {
+        // If the broker keeps no samples, only frequent readings can build a history.
+        let needsOwnSamples = facts.observed.broker?.isRabbitMQ != true
+        return isUrgent || needsOwnSamples ? facts.scaled(rereadPause) : facts.patience
+    }
+
     /// At most one exclusive queue that is part of a problem, such as a leak. It is read to find its owner, because
     /// only the response for a single queue names the connection.
-    private static func owners(_ facts: Facts) -> [Suspect] {
+    private static func exclusiveQueueToIdentify(_ facts: Facts) -> [Suspect] {
         let unreadExclusiveQueues = facts.troubled.filter { object in
             guard object.type == .queue, let record = facts.observed.queues[object.id] else { return false }
             return record.isExclusive && record.askedAt == nil
@@ -181,7 +184,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     }
 
     /// The past of a channel is read once, if a rule would otherwise have to watch it for a long time.
-    private static func channels(_ facts: Facts) -> [DetailRequest] {
+    private static func channelRequests(_ facts: Facts) -> [DetailRequest] {
         let channelsInDoubt =
             stalledChannels(facts) + Hoard.channelsInDoubt(facts) + facts.silences.flatMap(\.channelsInDoubt)
         return Set(channelsInDoubt).filter { name in
@@ -207,13 +210,13 @@ package enum DetailRequest: Hashable, Sendable, Codable {
 
     /// Requests for the channel counts of connections that may leak channels. The broker keeps no history of this
     /// count, and the list of all connections may be too costly to read often.
-    private static func channelCounts(_ facts: Facts) -> [ClientQuestion] {
+    private static func channelCountQuestions(_ facts: Facts) -> [ClientQuestion] {
         ChannelLeak.connectionsInDoubt(facts).map {
             ClientQuestion(request: .channelCount(connection: $0.info.name), dueAt: $0.channels.end + lookSpacing)
         }
     }
 
-    private static func vhosts(_ facts: Facts) -> [DetailRequest] {
+    private static func vhostRequests(_ facts: Facts) -> [DetailRequest] {
         let vhostsWithLosses = facts.observed.vhosts.values.filter {
             !$0.hasPast && ($0.history.last?.unroutable ?? 0) > 0
         }
@@ -221,7 +224,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     }
 
     /// The past of each node is read once. Its write-ahead log is read while the node is short of memory or disk space.
-    private static func nodes(_ facts: Facts) -> [ClientQuestion] {
+    private static func nodeQuestions(_ facts: Facts) -> [ClientQuestion] {
         facts.observed.resources.sorted { $0.key < $1.key }.compactMap { name, node in
             guard node.latest.memory != nil else { return nil }
             guard node.hasPast else { return ClientQuestion(request: .nodePast(name)) }
@@ -235,7 +238,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
 
     /// While connections are being opened, each user's connections are read in turn. Users with short-lived ones are
     /// read more often.
-    private static func users(_ facts: Facts) -> [ClientQuestion] {
+    private static func userQuestions(_ facts: Facts) -> [ClientQuestion] {
         let observed = facts.observed
         let brokerReportsOpenings = (observed.overview?.connectionsCreated?.rate ?? 0) > 0
         let recentOpenings = observed.connectionsCreated.change(over: facts.periods.recent)
@@ -253,7 +256,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         }
     }
 
-    private static func links(_ facts: Facts) -> [ClientQuestion] {
+    private static func linkQuestions(_ facts: Facts) -> [ClientQuestion] {
         guard facts.observed.broker?.listsSessions == true else { return [] }
         return facts.observed.connections.values.filter(\.info.hasSessions).sorted { $0.info.name < $1.info.name }.map {
             ClientQuestion(

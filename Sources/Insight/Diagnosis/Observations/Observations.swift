@@ -99,16 +99,7 @@ struct Observations: Sendable {
         case .overdue(let sources): overdue = sources
         case .detailFailed(let reason): detailFailure = (reason, now)
         case .alarms(let list): alarmed = list
-        case .overview(let overview):
-            // Statistics were just turned back on. Drop the histories, because the missing counters would look as if
-            // they had stood still.
-            if self.overview?.statisticsDisabled == true, overview.statisticsDisabled != true {
-                queues.forgetHistories()
-            }
-            self.overview = overview
-            if let created = overview.connectionsCreated {
-                connectionsCreated.append(Optional(created.value).asCount, at: now)
-            }
+        case .overview(let overview): record(overview, at: now)
         case .vhosts(let list): record(list, at: now)
         case .queues(let list): queues.record(list, at: now)
         case .counts(let entries): queues.record(entries, at: now)
@@ -140,13 +131,28 @@ struct Observations: Sendable {
         case .channelCount(let name, let count):
             connections[name]?.channels.append(Optional(count).asCount, at: now)
             connections[name]?.countedAt = now
-        case .links(let name, let links):
-            guard var connection = connections[name] else { return }
-            Self.replace(&connection.links, by: links, key: \.id, new: { _ in Timeline() }) { $0.append($1, at: now) }
-            connection.askedAt = now
-            connections[name] = connection
+        case .links(let name, let links): record(links, ofConnection: name, at: now)
         case .unanswered(let request): record(unanswered: request, at: now)
         }
+    }
+
+    private mutating func record(_ overview: Overview, at now: Seconds) {
+        // Statistics were just turned back on. Drop the histories, because the missing counters would look as if
+        // they had stood still.
+        if self.overview?.statisticsDisabled == true, overview.statisticsDisabled != true {
+            queues.forgetHistories()
+        }
+        self.overview = overview
+        if let created = overview.connectionsCreated {
+            connectionsCreated.append(Optional(created.value).asCount, at: now)
+        }
+    }
+
+    private mutating func record(_ links: [Link], ofConnection name: String, at now: Seconds) {
+        guard var connection = connections[name] else { return }
+        Self.replace(&connection.links, by: links, key: \.id, new: { _ in Timeline() }) { $0.append($1, at: now) }
+        connection.askedAt = now
+        connections[name] = connection
     }
 
     /// Records an unanswered request as done, so that it is not repeated at once.
@@ -312,6 +318,14 @@ struct Observations: Sendable {
             channel.info = info
             channel.history.record(sample, at: now)
         }
+        addToVhostsWithoutStatistics(gains, at: now)
+        recordPublisherStates(of: list, at: now)
+    }
+
+    /// Counts what the channels of each vhost have published since the last reading, if the broker does not do that.
+    private mutating func addToVhostsWithoutStatistics(
+        _ gains: [ExactName: (published: Int, dropped: Int, returned: Int)], at now: Seconds
+    ) {
         for index in vhosts.values.indices
         where vhosts.values[index].info.messageStats == nil && broker?.isRabbitMQ != true {
             var sum = vhosts.values[index].history.last ?? StatsSample(nil)
@@ -321,7 +335,6 @@ struct Observations: Sendable {
             sum.returned += gain.returned
             vhosts.values[index].history.record(sum, at: now)
         }
-        recordPublisherStates(of: list, at: now)
     }
 
     /// Tracks the channels that wait for confirms, are in flow control, or have an open transaction.
@@ -358,6 +371,12 @@ struct Observations: Sendable {
             if info.channels != nil, !hasNewerCount { connection.channels.append(info.channels.asCount, at: now) }
             if info.isMQTT { connection.sent.append((info.sent?.value).asCount, at: now) }
         }
+        recordDevices(in: list, at: now)
+        recordTurnover(in: list, at: now)
+    }
+
+    /// Records when each MQTT client ID last connected.
+    private mutating func recordDevices(in list: [ConnectionInfo], at now: Seconds) {
         // Keep unlisted MQTT clients for a while, because a new connection is missing from the list for its first few
         // seconds.
         devices = devices.filter { now - $0.value.connectedAt.end < Timeline<Int>.maxGap }
@@ -366,6 +385,10 @@ struct Observations: Sendable {
             let id = ObjectID(vhost: info.vhost ?? "", name: name)
             devices[id, default: (info, Timeline())].connectedAt.append(connectedAt, at: now)
         }
+    }
+
+    /// Updates what is known of each user's short-lived connections.
+    private mutating func recordTurnover(in list: [ConnectionInfo], at now: Seconds) {
         let byUser = Dictionary(grouping: list, by: \.user?.exact)
         turnover = turnover.filter { now - $0.value.lookedAt < Timeline<Int>.maxGap || byUser[$0.key] != nil }
         for case (let user?, let userConnections) in byUser {

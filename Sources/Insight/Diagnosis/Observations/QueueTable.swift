@@ -71,21 +71,8 @@ struct QueueTable: Sendable {
     mutating func record(_ entries: [QueueCounts.Entry], at now: Seconds) {
         let isUnchanged = entries == counts
         let hasSameQueues = isUnchanged || entries.elementsEqual(counts) { $0.id == $1.id }
-        var newcomers: [QueueID] = []
-        for (index, entry) in (isUnchanged ? [] : entries).enumerated() {
-            guard let previousIndex = hasSameQueues ? index : places[entry.id]?.index else {
-                newcomers.append(entry.id)
-                continue
-            }
-            if counts[previousIndex] != entry { keepRecord(of: entry.id) }
-        }
-        if !hasSameQueues {
-            let newPlaces = entries.enumerated().map { index, entry in
-                (entry.id, Place(index: index, firstSeen: places[entry.id]?.firstSeen ?? now))
-            }
-            places = Dictionary(newPlaces) { first, _ in first }
-            records = records.filter { places[$0.key] != nil }
-        }
+        let newcomers = isUnchanged ? [] : keepRecordsOfChangedQueues(in: entries, hasSameQueues: hasSameQueues)
+        if !hasSameQueues { updatePlaces(from: entries, at: now) }
         counts = entries
         countedAt = now
         isScreened = true
@@ -94,6 +81,29 @@ struct QueueTable: Sendable {
         }
         for id in newcomers { keepRecordUnlessQuiet(of: id) }
         finishList(hasSameQueues: hasSameQueues, at: now)
+    }
+
+    /// Gives a record to each queue whose counts have changed, as it is no longer quiet. Returns the new queues.
+    private mutating func keepRecordsOfChangedQueues(in entries: [QueueCounts.Entry], hasSameQueues: Bool) -> [QueueID]
+    {
+        var newcomers: [QueueID] = []
+        for (index, entry) in entries.enumerated() {
+            guard let previousIndex = hasSameQueues ? index : places[entry.id]?.index else {
+                newcomers.append(entry.id)
+                continue
+            }
+            if counts[previousIndex] != entry { keepRecord(of: entry.id) }
+        }
+        return newcomers
+    }
+
+    /// Indexes a new list of counts, and drops the records of the queues that are gone.
+    private mutating func updatePlaces(from entries: [QueueCounts.Entry], at now: Seconds) {
+        let newPlaces = entries.enumerated().map { index, entry in
+            (entry.id, Place(index: index, firstSeen: places[entry.id]?.firstSeen ?? now))
+        }
+        places = Dictionary(newPlaces) { first, _ in first }
+        records = records.filter { places[$0.key] != nil }
     }
 
     /// Records the settings of all queues.
@@ -154,20 +164,23 @@ struct QueueTable: Sendable {
 
     private mutating func finishList(hasSameQueues: Bool, at now: Seconds) {
         firstListedAt = firstListedAt ?? now
-        if !hasSameQueues {
-            var members: [ObjectID: [QueueID]] = [:]
-            for id in ids {
-                guard let pattern = NamePattern(id.name) else { continue }
-                members[ObjectID(vhost: id.vhost, name: pattern.text), default: []].append(id)
-            }
-            let previousFamilies = exchange(&families, with: [:])
-            for (name, ids) in members where ids.count > 1 {
-                families[name] = Family(members: ids.sorted(), sizes: previousFamilies[name]?.sizes ?? Timeline())
-            }
-        }
+        if !hasSameQueues { regroupFamilies() }
         for index in families.values.indices {
             let size = families.values[index].members.count
             families.values[index].sizes.append(size, at: now)
+        }
+    }
+
+    /// Groups the queues by their name patterns. A family that already existed keeps the history of its size.
+    private mutating func regroupFamilies() {
+        var members: [ObjectID: [QueueID]] = [:]
+        for id in ids {
+            guard let pattern = NamePattern(id.name) else { continue }
+            members[ObjectID(vhost: id.vhost, name: pattern.text), default: []].append(id)
+        }
+        let previousFamilies = exchange(&families, with: [:])
+        for (name, ids) in members where ids.count > 1 {
+            families[name] = Family(members: ids.sorted(), sizes: previousFamilies[name]?.sizes ?? Timeline())
         }
     }
 

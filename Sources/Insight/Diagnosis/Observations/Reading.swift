@@ -172,7 +172,8 @@ package struct NodeReport: Hashable, Sendable, Codable {
         self.since = since
         unreachable = node.partitions
         guard node.memAlarm != nil || node.memUsed != nil else { return }
-        alarms = [("memory", node.memAlarm), ("disk", node.diskFreeAlarm)].filter { $0.1 == true }.map(\.0)
+        let flags = [(name: "memory", isRaised: node.memAlarm), (name: "disk", isRaised: node.diskFreeAlarm)]
+        alarms = flags.filter { $0.isRaised == true }.map(\.name)
     }
 }
 

@@ -34,7 +34,11 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
         }
         rows.append(Row(time: now, until: now, value: value))
         guard rows.count > Self.maxRows else { return }
-        // Thin out the rows, keeping recent ones densely and old ones sparsely.
+        thinOut(at: now)
+    }
+
+    /// Drops rows, keeping recent ones densely and old ones sparsely.
+    private mutating func thinOut(at now: Seconds) {
         var lastKeptTime = -Seconds.infinity
         rows = rows.filter { row in
             let age = now - row.until

@@ -15,12 +15,7 @@ struct QueueDown: ProblemRule {
         // A request that was delayed can show queues as down after their node has come back.
         let lastNodeReturn =
             facts.observed.nodes.filter { $0.state == .running }.compactMap(\.since).max() ?? -.infinity
-        let states = facts.observed.nodes.map(\.state)
-        // After a freeze, a node answers the pending request while it still believes that the other nodes are gone. It
-        // then wrongly reports its queues as being in a minority.
-        let mayBeFrozen = states.contains(.silent) || states.contains(.unknown)
-        let isPartitioned = states.contains(.minority) || states.contains(.cutOff)
-        let mayHaveThawed = mayBeFrozen && !isPartitioned
+        let mayHaveThawed = mayNodeHaveThawed(facts)
         return facts.observed.queues.records.values.compactMap { record in
             guard let queue = record.info, !queue.isServing else { return nil }
             let wasReadAfterRecovery = (record.readAt ?? 0) > lastNodeReturn + facts.lag
@@ -38,6 +33,16 @@ struct QueueDown: ProblemRule {
                     .critical, .queue(queue.id), with: nodes.filter(downNodes.contains).map { BrokerObject(.node, $0) },
                     lasted: 0)
         }
+    }
+
+    /// Whether a node may just have resumed after a freeze.
+    private static func mayNodeHaveThawed(_ facts: Facts) -> Bool {
+        let states = facts.observed.nodes.map(\.state)
+        // After a freeze, a node answers the pending request while it still believes that the other nodes are gone. It
+        // then wrongly reports its queues as being in a minority.
+        let mayBeFrozen = states.contains(.silent) || states.contains(.unknown)
+        let isPartitioned = states.contains(.minority) || states.contains(.cutOff)
+        return mayBeFrozen && !isPartitioned
     }
 
     var summary: String { state == "minority" ? "unavailable: most of its members are down" : "unavailable: \(state)" }

@@ -104,7 +104,7 @@ struct ClusterWatch: Sendable {
             plan.startsOver = true
         }
         guard mayAskNodes else { return plan }
-        let isLate = lateTime(contact, scheduler).map { $0 <= now } == true
+        let isLate = if let lateAt = lateTime(contact, scheduler) { lateAt <= now } else { false }
         // While a node is silent, the first overview does not arrive, so other requests must identify that node.
         let isFirstAnswerLate = isLate && contact.broker == nil
         let isStartupStalled = isFirstAnswerLate || contact.isAssuming
@@ -214,7 +214,7 @@ struct ClusterWatch: Sendable {
         watchAffectedQueues(state)
         // Do not take leaders from a node without a majority, because it lists the other nodes' queues as down.
         let answeringNode = nodeWatch.node(at: contact.endpoint).flatMap { observer.cluster[$0] }
-        guard answeringNode?.isAway != true else { return }
+        if let answeringNode, answeringNode.isAway { return }
         let ids = Set(watched)
         observer.record(
             page.items.filter { ids.contains($0.id) }.map { QueueLeadership($0) }, from: askedAt.inMilliseconds)
@@ -254,14 +254,14 @@ struct ClusterWatch: Sendable {
         observer.hear()
         switch answer {
         case .overview(let overview): identify(overview.node, at: contact.endpoint)
-        case .nodes(let nodes): keep(nodes, askedAt: askedAt, contact, &state, at: now)
+        case .nodes(let nodes): store(nodes, askedAt: askedAt, contact, &state, at: now)
         case .faults(let faults):
             state.faults.store(faults, at: now)
             state.clusterLog.merge(faults)
         case .timeline(let timeline, let requestedQueues):
             timelineAskedAt = askedAt
             state.timeline.store(timeline, at: now)
-            keep(timeline, watching: requestedQueues, &state)
+            store(timeline, watching: requestedQueues, &state)
         case .leadership(let leaderships, let queues):
             state.leadership.store(leaderships, at: now)
             state.leadershipRequestedFor = queues
@@ -275,7 +275,6 @@ struct ClusterWatch: Sendable {
         _ question: NodeWatch.Question, _ answer: NodeWatch.Answer, _ state: inout MonitorState, at now: Duration
     ) {
         let askedAt = nodeWatch.finish(question, answer, at: now)
-        let from = askedAt.inMilliseconds
         switch answer {
         case .site(let node, _): identify(node, at: question.endpoint)
         case .identity(let broker): identity = broker
@@ -289,22 +288,31 @@ struct ClusterWatch: Sendable {
                 NodeSignal.Answer(nodes), by: node(at: question.endpoint, missing: missedNodes), during: askedAt...now,
                 &state)
         case .members(let statuses):
-            let missedNodes = statuses.values.joined().filter { NodeSignal.Reach($0).isMiss }.map(\.node)
-            let answeringNode = node(at: question.endpoint, missing: missedNodes)
-            record(
-                NodeSignal.Answer(Array(statuses.values), by: answeringNode), by: answeringNode, during: askedAt...now,
-                &state)
-            membersReadAt = now
-            for id in watched { if let members = statuses[id] { observer.record(members, of: id, from: from) } }
-        case .terms(let terms): observer.record(terms: terms, from: from)
-        case .depths(let entries): keep(depths: entries, &state, at: now)
+            record(members: statuses, from: question.endpoint, during: askedAt...now, &state)
+        case .terms(let terms): observer.record(terms: terms, from: askedAt.inMilliseconds)
+        case .depths(let entries): store(depths: entries, &state, at: now)
         case .failed(.server(500, _)?) where question.kind == .members:
             record(.members([:]), by: nodeWatch.node(at: question.endpoint) ?? "", during: askedAt...now, &state)
-        case .failed(let error): if error?.isUnanswered == false { observer.hear() }
+        case .failed(let error): if let error, !error.isUnanswered { observer.hear() }
         }
     }
 
-    private mutating func keep(
+    /// Records what the members of some quorum queues show about the nodes, and about those queues' leaders.
+    private mutating func record(
+        members statuses: [QueueID: [ReplicaStatus]], from endpoint: Int, during time: ClosedRange<Duration>,
+        _ state: inout MonitorState
+    ) {
+        let missedNodes = statuses.values.joined().filter { NodeSignal.Reach($0).isMiss }.map(\.node)
+        let answeringNode = node(at: endpoint, missing: missedNodes)
+        record(
+            NodeSignal.Answer(Array(statuses.values), by: answeringNode), by: answeringNode, during: time,
+            &state)
+        membersReadAt = time.upperBound
+        let from = time.lowerBound.inMilliseconds
+        for id in watched { if let members = statuses[id] { observer.record(members, of: id, from: from) } }
+    }
+
+    private mutating func store(
         _ nodes: [NodeInfo], askedAt: Duration, _ contact: Contact, _ state: inout MonitorState, at now: Duration
     ) {
         let knownNames = Set((state.nodes.value ?? []).map(\.name))
@@ -327,7 +335,7 @@ struct ClusterWatch: Sendable {
         state.history.record(nodes: nodes, at: now)
     }
 
-    private mutating func keep(
+    private mutating func store(
         _ timeline: ClusterTimeline, watching requestedQueues: [QueueID]?, _ state: inout MonitorState
     ) {
         let endpointQueues = timeline.watched
@@ -347,7 +355,7 @@ struct ClusterWatch: Sendable {
     }
 
     /// Updates the counts in the existing rows of queues.
-    private func keep(depths entries: [QueueCounts.Entry], _ state: inout MonitorState, at now: Duration) {
+    private func store(depths entries: [QueueCounts.Entry], _ state: inout MonitorState, at now: Duration) {
         guard observer.cluster.hasHangingLists, var page = state.queues.value else { return }
         let counts = Dictionary(entries.filter { $0.ready != nil }.map { ($0.id, $0) }) { $1 }
         for index in page.items.indices {

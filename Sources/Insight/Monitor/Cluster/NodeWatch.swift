@@ -115,7 +115,8 @@ struct NodeWatch: Sendable {
     private static let crashRetry = Duration.seconds(3)
     /// The pause after a broker had no members or no list of nodes to report.
     private static let unsupportedRetry = Duration.seconds(5)
-    /// Metrics are requested at intervals of at least this many times their reply time.
+    /// Slows down requests for Prometheus metrics that are expensive for the broker. If a reply takes 400 ms, the next
+    /// request is sent no sooner than 5 × 400 ms = 2 s after the previous one.
     private static let metricsCostFactor = 5
     /// At most this many quorum queues are tried in search of one whose members can be read.
     fileprivate static let maxQueuesTried = 5
@@ -231,36 +232,58 @@ struct NodeWatch: Sendable {
             return heartbeat == nil || heartbeat == .answers
         }
         for index in responsiveEndpoints { askWhoAnswers(at: index, situation, &plan) }
-        let openSlots = slots.filter { [.members, .nodes].contains($0.key.kind) && $0.value.isOpen }
-        let oldestAskedAt = openSlots.compactMap(\.value.askedAt).min()
-        let lateAt = oldestAskedAt.map { $0 + Self.lateAfter + situation.roundTrip }
-        if let lateAt, lateAt > now { plan.wake = min(plan.wake, lateAt) }
-        let isLate = situation.isListLate || lateAt.map { $0 <= now } == true
+        let isLate = checkForLateAnswer(situation, &plan)
         let isAlert =
             isLate || sinceChange < Self.alertTime || cluster.hasHangingLists || cluster.isDivided
             || !cluster.cutLinks.isEmpty
         let isElecting = sinceChange < Self.alertTime && !situation.leaderless.isEmpty && getsMembers
+        let urgency = Urgency(pace: pace, isAlert: isAlert, isElecting: isElecting)
         for index in responsiveEndpoints.sorted(by: { askedAt(.members, $0) < askedAt(.members, $1) }) {
-            let queues = nextQueues(situation, at: index, isElecting: isElecting)
-            let coveredNodes = Set(queues.flatMap(\.members) + [node(at: index)].compactMap { $0 })
-            let coversAll = getsMembers && !queues.isEmpty && coveredNodes.isSuperset(of: cluster.nodes.map(\.name))
-            let calmInterval = coversAll ? Self.calmListInterval.withMembers : Self.calmListInterval.usual
-            askBesideLate(Question(kind: .nodes, endpoint: index), every: isAlert ? pace : calmInterval, &plan)
-            if let lastAskedAt = membersAskedAt, !isAlert, now < lastAskedAt + Self.interval {
-                plan.wake = min(plan.wake, lastAskedAt + Self.interval)
-                continue
-            }
-            guard !queues.isEmpty || situation.isFirstLook else { continue }
-            let question = Question(kind: .members, endpoint: index, queues: queues.map(\.id))
-            let wasAsked = askBesideLate(question, every: isElecting ? Self.shortInterval : pace, &plan)
-            guard wasAsked else { continue }
-            membersAskedAt = now
-            for queue in queues { queuesAskedAt[queue.id] = now }
+            askForNodesAndMembers(at: index, situation, urgency, &plan)
         }
         queuesAskedAt = queuesAskedAt.filter { id, _ in situation.queues.contains { $0.id == id } }
-        let runningNodes = cluster.nodes.filter { $0.state == .running }.map(\.name)
         let mayBeAboutToElect = isLate && !cluster.hasHangingLists
-        if !situation.queues.isEmpty, isElecting || mayBeAboutToElect {
+        askForMetrics(situation, expectsElection: isElecting || mayBeAboutToElect, &plan)
+        return (plan.questions, plan.wake)
+    }
+
+    /// Returns whether an answer is late, and plans to wake up when the oldest open question becomes late.
+    private func checkForLateAnswer(_ situation: Situation, _ plan: inout Plan) -> Bool {
+        let openSlots = slots.filter { [.members, .nodes].contains($0.key.kind) && $0.value.isOpen }
+        guard let oldestAskedAt = openSlots.compactMap(\.value.askedAt).min() else { return situation.isListLate }
+        let lateAt = oldestAskedAt + Self.lateAfter + situation.roundTrip
+        if lateAt > plan.now { plan.wake = min(plan.wake, lateAt) }
+        return situation.isListLate || lateAt <= plan.now
+    }
+
+    /// Asks one endpoint for its list of nodes and for the members of some quorum queues, as far as these are due.
+    private mutating func askForNodesAndMembers(
+        at index: Int, _ situation: Situation, _ urgency: Urgency, _ plan: inout Plan
+    ) {
+        let queues = nextQueues(situation, at: index, isElecting: urgency.isElecting)
+        let coveredNodes = Set(queues.flatMap(\.members) + [node(at: index)].compactMap { $0 })
+        let coversAll =
+            getsMembers && !queues.isEmpty && coveredNodes.isSuperset(of: situation.cluster.nodes.map(\.name))
+        let calmInterval = coversAll ? Self.calmListInterval.withMembers : Self.calmListInterval.usual
+        askBesideLate(
+            Question(kind: .nodes, endpoint: index), every: urgency.isAlert ? urgency.pace : calmInterval, &plan)
+        if let lastAskedAt = membersAskedAt, !urgency.isAlert, plan.now < lastAskedAt + Self.interval {
+            plan.wake = min(plan.wake, lastAskedAt + Self.interval)
+            return
+        }
+        guard !queues.isEmpty || situation.isFirstLook else { return }
+        let question = Question(kind: .members, endpoint: index, queues: queues.map(\.id))
+        let wasAsked = askBesideLate(question, every: urgency.isElecting ? Self.shortInterval : urgency.pace, &plan)
+        guard wasAsked else { return }
+        membersAskedAt = plan.now
+        for queue in queues { queuesAskedAt[queue.id] = plan.now }
+    }
+
+    /// Asks Prometheus for Raft's terms around an election, and for the queue depths while the lists are stalled.
+    private mutating func askForMetrics(_ situation: Situation, expectsElection: Bool, _ plan: inout Plan) {
+        let cluster = situation.cluster
+        let runningNodes = cluster.nodes.filter { $0.state == .running }.map(\.name)
+        if !situation.queues.isEmpty, expectsElection {
             // An election takes a majority, so one of any two running nodes soon knows the new term.
             for node in runningNodes.prefix(2) {
                 ask(Question(kind: .terms(node: node), endpoint: situation.endpoint), every: Self.shortInterval, &plan)
@@ -271,7 +294,6 @@ struct NodeWatch: Sendable {
                 Question(kind: .depths, endpoint: situation.endpoint, nodes: runningNodes),
                 every: PollingLimits.minRemoteListInterval, &plan)
         }
-        return (plan.questions, plan.wake)
     }
 
     /// Asks an endpoint for the broker's identity if that is needed, and for the name of the node behind it.
@@ -291,6 +313,16 @@ struct NodeWatch: Sendable {
                 Self.shortInterval
             }
         ask(Question(kind: .site, endpoint: endpoint), every: interval, &plan)
+    }
+
+    /// How closely the nodes must be watched at the moment.
+    private struct Urgency {
+        /// The interval between two questions while alert.
+        let pace: Duration
+        /// Whether something has changed or is wrong, so that every node is asked.
+        let isAlert: Bool
+        /// Whether a queue is waiting for a leader.
+        let isElecting: Bool
     }
 
     private struct Plan {
@@ -423,22 +455,27 @@ extension NodeWatch.Question {
                     }
                     return try NodeWatch.Answer(joining: Array(zip(queues, results)))
                 }
-                // Try one queue from each vhost, because Prometheus also names queues in vhosts that the user may not
-                // access.
-                for queue in await endpoint.quorumQueues().uniqued(on: \.vhost.exact).prefix(NodeWatch.maxQueuesTried) {
-                    do throws(EndpointError) {
-                        let members = try await endpoint.members(of: queue)
-                        if members.count > 1 { return .members([queue: members]) }
-                    } catch let error where !error.isUnanswered {
-                        continue
-                    }
-                }
-                return .failed(nil)
+                return try await Self.membersOfAnyQueue(at: endpoint)
             case .terms(let node): return await endpoint.terms(on: node).map { .terms($0) } ?? .failed(nil)
             case .depths: return await endpoint.depths(on: nodes).map { .depths($0) } ?? .failed(nil)
             }
         } catch {
             return .failed(error)
         }
+    }
+
+    /// The members of the first quorum queue that can be read and has more than one.
+    private static func membersOfAnyQueue(at endpoint: any NodeAsking) async throws(EndpointError) -> NodeWatch.Answer {
+        // Try one queue from each vhost, because Prometheus also names queues in vhosts that the user may not
+        // access.
+        for queue in await endpoint.quorumQueues().uniqued(on: \.vhost.exact).prefix(NodeWatch.maxQueuesTried) {
+            do throws(EndpointError) {
+                let members = try await endpoint.members(of: queue)
+                if members.count > 1 { return .members([queue: members]) }
+            } catch let error where !error.isUnanswered {
+                continue
+            }
+        }
+        return .failed(nil)
     }
 }

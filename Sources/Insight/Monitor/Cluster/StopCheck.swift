@@ -64,7 +64,7 @@ package struct StopCheck: Hashable, Sendable {
                     ?? Self.lossOfMajority(impact, stopping: node, queues, state.cluster),
                 Self.unsteadiness(beside: node, state.clusterLog), Self.doubt(about: node, census, state),
             ].compactMap { $0 }
-            + Self.unverified(hostedQueues, census.value) + Self.unavailability(impact)
+            + Self.unverifiedReplicas(hostedQueues, census.value) + Self.unavailability(impact)
         self.objections = Answer.allCases.flatMap { answer in objections.filter { $0.answer == answer } }
     }
 
@@ -74,11 +74,11 @@ package struct StopCheck: Hashable, Sendable {
         let nodeState = state.cluster[node]?.state ?? .unknown
         guard nodeState == .running else { return [Objection(answer: .wait, reason: "it is \(nodeState.rawValue)")] }
         let hostedQueues = (census.value?.placedQueues ?? []).filter { $0.members?.contains(node) != false }
-        let laggingQueues = Self.behind(on: node, hostedQueues)
+        let laggingQueues = Self.laggingQueues(on: node, hostedQueues)
         let lag =
             laggingQueues.isEmpty
             ? nil : Objection(answer: .wait, reason: "its members of \(laggingQueues.names) have not caught up")
-        return [lag, gap(in: census, state)].compactMap { $0 } + unverified(hostedQueues, census.value)
+        return [lag, gap(in: census, state)].compactMap { $0 } + unverifiedReplicas(hostedQueues, census.value)
     }
 
     // MARK: The nodes
@@ -107,7 +107,8 @@ package struct StopCheck: Hashable, Sendable {
         let affectedQueues = queues.filter { stoppedIDs.contains($0.id) }
         let reason = "\(stoppedIDs.names) would have no majority"
         let returningNode =
-            startingNode ?? otherNodes.first { $0.state == .running && !behind(on: $0.name, affectedQueues).isEmpty }
+            startingNode
+            ?? otherNodes.first { $0.state == .running && !laggingQueues(on: $0.name, affectedQueues).isEmpty }
         guard let returningNode else { return Objection(answer: .no, reason: reason) }
         return Objection(answer: .wait, reason: "\(reason), until \(returningNode.name) has caught up")
     }
@@ -116,20 +117,25 @@ package struct StopCheck: Hashable, Sendable {
     /// not count, because it may have been planned.
     private static func unsteadiness(beside node: String, _ log: ClusterLog) -> Objection? {
         for other in log.nodes where other.name != node && other.isServing {
-            let recentPeriods = log.periods(ofNode: other.name).filter { log.now - $0.until < memory }
-            let failures = recentPeriods.filter { [.silent, .cutOff, .minority, .paused].contains($0.state) }
-            let crashes = recentPeriods.filter { [.down, .crashed].contains($0.state) }
-            let countedPeriods = failures + crashes.dropFirst()
-            // One failure may pass through several states, so skip each period that directly continues another one.
-            let failureCount = countedPeriods.count { period in !countedPeriods.contains { $0.end == period.begin } }
-            guard let latestFailure = countedPeriods.max(by: { $0.until < $1.until }), let state = latestFailure.state,
-                log.now - latestFailure.until < probation * Double(failureCount)
-            else { continue }
-            let age = Figures.wholeAge(Duration(recorded: log.now - latestFailure.until))
-            let history = failureCount > 1 ? " has failed \(failureCount) times, and" : ""
-            return Objection(answer: .wait, reason: "\(other.name)\(history) was \(state.rawValue) only \(age) ago")
+            if let objection = unsteadiness(of: other, log) { return objection }
         }
         return nil
+    }
+
+    /// Objects while a node is on probation after its recent failures.
+    private static func unsteadiness(of other: ClusterNode, _ log: ClusterLog) -> Objection? {
+        let recentPeriods = log.periods(ofNode: other.name).filter { log.now - $0.until < memory }
+        let failures = recentPeriods.filter { [.silent, .cutOff, .minority, .paused].contains($0.state) }
+        let crashes = recentPeriods.filter { [.down, .crashed].contains($0.state) }
+        let countedPeriods = failures + crashes.dropFirst()
+        // One failure may pass through several states, so skip each period that directly continues another one.
+        let failureCount = countedPeriods.count { period in !countedPeriods.contains { $0.end == period.begin } }
+        guard let latestFailure = countedPeriods.max(by: { $0.until < $1.until }), let state = latestFailure.state,
+            log.now - latestFailure.until < probation * Double(failureCount)
+        else { return nil }
+        let age = Figures.wholeAge(Duration(recorded: log.now - latestFailure.until))
+        let history = failureCount > 1 ? " has failed \(failureCount) times, and" : ""
+        return Objection(answer: .wait, reason: "\(other.name)\(history) was \(state.rawValue) only \(age) ago")
     }
 
     // MARK: The evidence
@@ -170,10 +176,7 @@ package struct StopCheck: Hashable, Sendable {
             return Objection(answer: .unknown, reason: reason, awaitsData: census.error?.isTemporary != false)
         }
         if let omission = value.omission { return Objection(answer: .unknown, reason: omission) }
-        let changedAt = state.clusterLog.isPolled ? state.cluster.nodes.compactMap(\.since).max() : nil
-        let isBeforeChange = changedAt.map { readAt < Duration(recorded: $0) + listDelay } == true
-        let isFailing = [census.outline, state.nodes.outline].contains { $0.isStale || $0.error != nil }
-        if state.status != .live || state.isPaused || isFailing || isBeforeChange || state.time - readAt > maxAge {
+        if isOutOfDate(census, readAt: readAt, state) {
             return Objection(answer: .unknown, reason: "the data is out of date", awaitsData: true)
         }
         let unplacedQueue = value.placedQueues.first { queue in
@@ -185,11 +188,20 @@ package struct StopCheck: Hashable, Sendable {
         }
     }
 
+    private static func isOutOfDate(_ census: Sample<ReplicaCensus>, readAt: Duration, _ state: MonitorState) -> Bool {
+        if state.status != .live || state.isPaused || state.time - readAt > maxAge { return true }
+        if [census.outline, state.nodes.outline].contains(where: { $0.isStale || $0.error != nil }) { return true }
+        guard state.clusterLog.isPolled, let nodeChangedAt = state.cluster.nodes.compactMap(\.since).max() else {
+            return false
+        }
+        return readAt < Duration(recorded: nodeChangedAt) + listDelay
+    }
+
     // MARK: The queues
 
     /// Objects for the queues whose replicas are not known to have caught up. This includes all replicated streams,
     /// because RabbitMQ lists a stream replica as online while its process runs, even if it has stopped replicating.
-    private static func unverified(_ hostedQueues: [QueueInfo], _ census: ReplicaCensus?) -> [Objection] {
+    private static func unverifiedReplicas(_ hostedQueues: [QueueInfo], _ census: ReplicaCensus?) -> [Objection] {
         let streams = hostedQueues.filter { $0.type == .stream && $0.members?.count ?? 0 > 1 }.map(\.id)
         let groups: [(queues: [QueueID], risk: Risk, command: String)] = [
             (streams, .unverifiedStreams, "rabbitmq-streams stream_status"),
@@ -214,7 +226,7 @@ package struct StopCheck: Hashable, Sendable {
     }
 
     /// The replicated queues whose member on a node does not run or has not caught up.
-    private static func behind(on node: String, _ queues: [QueueInfo]) -> [QueueID] {
+    private static func laggingQueues(on node: String, _ queues: [QueueInfo]) -> [QueueID] {
         queues.filter { $0.members?.contains(node) == true && $0.online?.contains(node) == false }.map(\.id)
     }
 }

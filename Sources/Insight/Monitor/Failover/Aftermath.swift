@@ -74,7 +74,7 @@ struct AftermathWatch: Sendable {
 
     /// Records a list of all queues or all connections, and ignores any other reading.
     mutating func take(_ reading: Reading, at now: Seconds) {
-        let isDue = incident.map { now >= $0.upperBound + Self.grace } == true
+        let isDue = if let incident { now >= incident.upperBound + Self.grace } else { false }
         switch reading {
         case .queues(let queues):
             uses.add(at: now) { Self.use(of: queues) }
@@ -82,17 +82,21 @@ struct AftermathWatch: Sendable {
         case .connections(let list):
             connections.add(at: now) { Self.clients(of: list) }
             guard isDue, connectionsBefore != nil else { return }
-            let currentClients = Self.clients(of: list)
-            awaitedClients = awaitedClients.filter { name, expectedCount in (currentClients[name] ?? 0) < expectedCount
-            }
-            // A client that connected just before the incident is not awaited by name. So leave the result open until
-            // the total number of connections has also recovered.
-            let hasFewerConnections = currentClients.values.reduce(0, +) < (connectionsBefore ?? 0)
-            let wereAllClientsBack = missingClients == []
-            let isUndecided = awaitedClients.isEmpty && !wereAllClientsBack && hasFewerConnections
-            missingClients = isUndecided ? nil : awaitedClients.keys.sorted()
+            compare(Self.clients(of: list))
         default: break
         }
+    }
+
+    /// Finds the clients that have fewer connections than before the incident.
+    private mutating func compare(_ currentClients: [String: Int]) {
+        awaitedClients = awaitedClients.filter { name, expectedCount in (currentClients[name] ?? 0) < expectedCount
+        }
+        // A client that connected just before the incident is not awaited by name. So leave the result open until
+        // the total number of connections has also recovered.
+        let hasFewerConnections = currentClients.values.reduce(0, +) < (connectionsBefore ?? 0)
+        let wereAllClientsBack = missingClients == []
+        let isUndecided = awaitedClients.isEmpty && !wereAllClientsBack && hasFewerConnections
+        missingClients = isUndecided ? nil : awaitedClients.keys.sorted()
     }
 
     /// Checks the state for a new incident, and returns the aftermath of the newest incident.
@@ -110,13 +114,18 @@ struct AftermathWatch: Sendable {
         }
         let isNewIncident = abs(times.seen - (incident?.upperBound ?? -.infinity)) > Self.clockTolerance
         if isNewIncident { begin(min(times.earliest, times.seen)...times.seen) }
+        return summary(in: log.cluster)
+    }
+
+    /// The findings of the latest comparisons.
+    private func summary(in cluster: Cluster) -> Aftermath {
         var aftermath = Aftermath()
         if let missing = missingClients, !missing.isEmpty {
             let verb = missing.count == 1 ? "has" : "have"
             aftermath.findings.append("\(missing.listed) \(verb) not reconnected.")
         }
         aftermath.findings += queueFindings
-        if let imbalance = imbalance(in: log.cluster) { aftermath.findings.append(imbalance) }
+        if let imbalance = imbalance(in: cluster) { aftermath.findings.append(imbalance) }
         aftermath.comparedConnections = missingClients == nil ? nil : connectionsBefore
         return aftermath
     }

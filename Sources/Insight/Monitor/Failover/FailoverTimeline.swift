@@ -111,28 +111,15 @@ package struct FailoverTimeline: Hashable, Sendable {
     ) {
         let incidents = recording.incidents
         let incident = chosenIncident ?? incidents.last
-        let previousIncident = incidents.last { $0.at < (incident?.at ?? .infinity) }
-        let previousIncidentEnd = previousIncident.map { $0.at + FailoverWindow.after } ?? -.infinity
-        let isDemo = recording.clients != nil && !recording.isPolled
-        let outages = recording.queues.map { queue -> Outage in
-            guard let incident else { return .notMeasured }
-            return queue.outage(of: incident, now: recording.now, notBefore: previousIncidentEnd, isDemo: isDemo)
-        }
-        var window: FailoverWindow
-        if let incident, !isLive {
-            let longestOutage = outages.compactMap { if case .ended(_, let to) = $0 { to - incident.at } else { nil } }
-                .max()
-            let initialRange = incident.begin...incident.at + max(0, longestOutage ?? Self.leastSpan)
-            let shownRange = showsRepair ? recording.course(of: incident, atLeast: initialRange) : initialRange
-            window = FailoverWindow(
-                around: shownRange.lowerBound, outage: shownRange.upperBound - shownRange.lowerBound, count: width,
-                precision: recording.precision)
-        } else {
-            window = FailoverWindow(until: recording.now, count: width, precision: recording.precision)
-        }
-        window = window.moved(by: (shift / window.cell).rounded() * window.cell)
+        let outages = Self.outages(in: recording, of: incident, among: incidents)
+        let unshiftedWindow =
+            if let incident, !isLive {
+                Self.window(around: incident, outages: outages, in: recording, width: width, showsRepair: showsRepair)
+            } else {
+                FailoverWindow(until: recording.now, count: width, precision: recording.precision)
+            }
+        let window = unshiftedWindow.moved(by: (shift / unshiftedWindow.cell).rounded() * unshiftedWindow.cell)
         let focusedQueue = recording.queues.first { $0.id == wantedQueue } ?? recording.defaultFocus
-        let history = LaneHistory(recording, queue: focusedQueue)
         self.window = window
         self.incident = incident
         self.isLive = isLive || incident == nil
@@ -141,7 +128,44 @@ package struct FailoverTimeline: Hashable, Sendable {
         now = recording.now
         precision = recording.precision
         wallClock = recording.wallClock(at: incident?.at ?? recording.now)
-        lanes = recording.nodes.map { node in
+        lanes = Self.lanes(in: recording, window: window, focus: focusedQueue)
+        queues = zip(recording.queues, outages).map { queue, outage in
+            QueueLine(queue, outage: outage, window: window, incident: incident, recording)
+        }
+        let lines = Self.eventLines(in: recording, since: incident, window: window)
+        events = self.isLive ? lines.reversed() : lines
+    }
+
+    /// A window that is wide enough for the longest outage that has ended, or for the whole course of the incident.
+    private static func window(
+        around incident: Incident, outages: [Outage], in recording: ClusterLog, width: Int, showsRepair: Bool
+    ) -> FailoverWindow {
+        let longestOutage = outages.compactMap { if case .ended(_, let to) = $0 { to - incident.at } else { nil } }
+            .max()
+        let initialRange = incident.begin...incident.at + max(0, longestOutage ?? leastSpan)
+        let shownRange = showsRepair ? recording.course(of: incident, atLeast: initialRange) : initialRange
+        return FailoverWindow(
+            around: shownRange.lowerBound, outage: shownRange.upperBound - shownRange.lowerBound, count: width,
+            precision: recording.precision)
+    }
+
+    /// The outage of each watched queue, in the order of the log's queues.
+    private static func outages(in recording: ClusterLog, of incident: Incident?, among incidents: [Incident])
+        -> [Outage]
+    {
+        guard let incident else { return recording.queues.map { _ in .notMeasured } }
+        let previousIncident = incidents.last { $0.at < incident.at }
+        let previousIncidentEnd = previousIncident.map { $0.at + FailoverWindow.after } ?? -.infinity
+        let isDemo = recording.clients != nil && !recording.isPolled
+        return recording.queues.map {
+            $0.outage(of: incident, now: recording.now, notBefore: previousIncidentEnd, isDemo: isDemo)
+        }
+    }
+
+    private static func lanes(in recording: ClusterLog, window: FailoverWindow, focus: ClusterLog.Queue?) -> [NodeLane]
+    {
+        let history = LaneHistory(recording, queue: focus)
+        return recording.nodes.map { node in
             NodeLane(
                 node: node.name, state: node.state,
                 phases: (0..<window.count).map { cell in
@@ -150,15 +174,17 @@ package struct FailoverTimeline: Hashable, Sendable {
                 },
                 phase: history.phase(of: node.name, at: recording.now))
         }
-        queues = zip(recording.queues, outages).map { queue, outage in
-            QueueLine(queue, outage: outage, window: window, incident: incident, recording)
-        }
+    }
+
+    /// The events from shortly before an incident on, or all of them if there is no incident. The oldest comes first.
+    private static func eventLines(in recording: ClusterLog, since incident: Incident?, window: FailoverWindow)
+        -> [EventLine]
+    {
         let origin = incident?.begin ?? window.origin
         let eventsStart = incident.map { $0.begin - FailoverWindow.before } ?? -.infinity
-        let lines = recording.events.filter { $0.at >= eventsStart }.map {
+        return recording.events.filter { $0.at >= eventsStart }.map {
             EventLine(offset: $0.at - origin, subject: $0.subject, text: $0.words, event: $0)
         }
-        events = self.isLive ? lines.reversed() : lines
     }
 }
 
@@ -173,58 +199,16 @@ extension FailoverTimeline.QueueLine {
         leader = queue.leader
         isInMinority = queue.isInMinority
         let leaderlessPeriods = recording.periods(of: queue)
-        var outage = outage
-        // A short election may fall between two infrequent publishes and leave no gap in the confirms. In that case,
-        // take the outage from the broker's own events.
-        if outage == .none, !recording.isPolled, let incident,
-            let electionEnd = leaderlessPeriods.first(where: {
-                $0.from >= incident.earliest && $0.from < incident.at + FailoverWindow.after
-            })?.end
-        {
-            outage = .ended(from: incident.at, to: electionEnd.at)
-        }
+        let outage = outage == .none ? Self.electionOutage(of: incident, among: leaderlessPeriods, recording) : outage
         self.outage = outage
         confirms = (0..<window.count).map { cell in
             let time = window.time(of: cell)
             return time >= now ? nil : queue.track?.sum(from: time, to: time + window.cell)
         }
-        gap = outage.gap.flatMap { gap in
-            // The last confirm before the gap and the first one after it fall into cells that do not belong to the gap.
-            let first = Int(((gap.from - window.start) / window.cell).rounded(.down).clamped) + 1
-            let last = Int(
-                (((gap.to ?? now) - window.start) / window.cell).rounded(gap.to == nil ? .up : .down).clamped)
-            let startCell = max(0, first)
-            let endCell = min(window.count, last)
-            return startCell < endCell ? startCell..<endCell : nil
-        }
+        gap = Self.cells(of: outage, in: window, now: now)
         isLeaderUnknown = queue.isLeaderUnknown(at: now)
-        // True if the queue has no leader now, but no event shows when it lost the leader.
-        let hasOpenPeriod = leaderlessPeriods.last.map { $0.end == nil } ?? false
-        let isLossUndated = queue.leader == nil && !isLeaderUnknown && !hasOpenPeriod
-        let knownSince = recording.knownSince(queue) ?? -.infinity
-        let unobservedPeriods = recording.unobserved
-        leaderless = (0..<window.count).map { cell in
-            guard let time = recording.moment(of: cell, in: window, since: recording.knownSince()) else { return nil }
-            let from = window.time(of: cell)
-            let to = window.time(of: cell) + window.cell
-            if unobservedPeriods.contains(where: { $0.from <= time && time <= $0.until }) { return nil }
-            if let period = leaderlessPeriods.last(where: { $0.begin.earliest < to && ($0.end?.at ?? now) > from }) {
-                let slack = FailoverTimeline.pollSlack
-                let overlapsCertainPart = period.from - slack < to && from < max(period.from, period.until) + slack
-                return overlapsCertainPart ? true : nil
-            }
-            guard time >= knownSince else { return nil }
-            guard let lastReport = queue.leaders.last(where: { $0.from <= time }), lastReport.leader == nil else {
-                return isLossUndated
-            }
-            if recording.isPolled { return isLossUndated ? true : nil }
-            if isLossUndated { return true }
-            // An event dates the new leader more precisely than the next answer does.
-            let hasNewLeader = leaderlessPeriods.contains { period in
-                period.end.map { lastReport.from < $0.at && $0.at <= time } ?? false
-            }
-            return !hasNewLeader
-        }
+        let history = LeaderlessHistory(of: queue, periods: leaderlessPeriods, in: recording)
+        leaderless = (0..<window.count).map { history.isLeaderless(in: $0, of: window) }
         wasDown = recording.wasDown(queue, after: incident)
         if wasDown { downTime = leaderlessPeriods.last { $0.state == .down }.map(FailoverTimeline.Span.init) }
         guard let incident else { return }
@@ -232,9 +216,80 @@ extension FailoverTimeline.QueueLine {
             downTime = FailoverTimeline.Span(least: 0, most: restart.at - restart.earliest)
         }
         isPartlyUnobserved =
-            incident.cause.kind == .restarted || unobservedPeriods.contains { $0.until > incident.earliest }
+            incident.cause.kind == .restarted || history.unobservedPeriods.contains { $0.until > incident.earliest }
         guard queue.track == nil else { return }
         leaderlessTime = leaderlessPeriods.last { $0.from >= incident.earliest }.map(FailoverTimeline.Span.init)
+    }
+
+    /// The outage that the broker's own events show. A short election may fall between two infrequent publishes, and
+    /// leave no gap in the confirms.
+    private static func electionOutage(
+        of incident: Incident?, among leaderlessPeriods: [ClusterLog.Period], _ recording: ClusterLog
+    ) -> Outage {
+        guard !recording.isPolled, let incident else { return .none }
+        let election = leaderlessPeriods.first {
+            $0.from >= incident.earliest && $0.from < incident.at + FailoverWindow.after
+        }
+        guard let electionEnd = election?.end else { return .none }
+        return .ended(from: incident.at, to: electionEnd.at)
+    }
+
+    private static func cells(of outage: Outage, in window: FailoverWindow, now: Double) -> Range<Int>? {
+        guard let gap = outage.gap else { return nil }
+        // The last confirm before the gap and the first one after it fall into cells that do not belong to the gap.
+        let first = Int(((gap.from - window.start) / window.cell).rounded(.down).clamped) + 1
+        let last = Int(
+            (((gap.to ?? now) - window.start) / window.cell).rounded(gap.to == nil ? .up : .down).clamped)
+        let startCell = max(0, first)
+        let endCell = min(window.count, last)
+        return startCell < endCell ? startCell..<endCell : nil
+    }
+}
+
+/// What a log shows of the times in which one queue had no leader.
+private struct LeaderlessHistory {
+    let unobservedPeriods: [ClusterLog.Period]
+    private let queue: ClusterLog.Queue
+    private let periods: [ClusterLog.Period]
+    private let recording: ClusterLog
+    /// Whether the queue has no leader now, but no event shows when it lost the leader.
+    private let isLossUndated: Bool
+
+    init(of queue: ClusterLog.Queue, periods: [ClusterLog.Period], in recording: ClusterLog) {
+        self.queue = queue
+        self.periods = periods
+        self.recording = recording
+        unobservedPeriods = recording.unobserved
+        let hasOpenPeriod = !periods.isEmpty && periods.last?.end == nil
+        isLossUndated = queue.leader == nil && !queue.isLeaderUnknown(at: recording.now) && !hasOpenPeriod
+    }
+
+    /// Nil if that is unknown, and for a cell in the future.
+    func isLeaderless(in cell: Int, of window: FailoverWindow) -> Bool? {
+        guard let time = recording.moment(of: cell, in: window, since: recording.knownSince()) else { return nil }
+        if unobservedPeriods.contains(where: { $0.from <= time && time <= $0.until }) { return nil }
+        let from = window.time(of: cell)
+        let to = from + window.cell
+        guard let period = periods.last(where: { $0.begin.earliest < to && ($0.end?.at ?? recording.now) > from })
+        else {
+            return wasReportedLeaderless(at: time)
+        }
+        let slack = FailoverTimeline.pollSlack
+        let overlapsCertainPart = period.from - slack < to && from < max(period.from, period.until) + slack
+        return overlapsCertainPart ? true : nil
+    }
+
+    /// What the answers about the queue show for a time that no event covers; nil if they are inconclusive.
+    private func wasReportedLeaderless(at time: Double) -> Bool? {
+        guard time >= recording.knownSince(queue) ?? -.infinity else { return nil }
+        guard let lastReport = queue.leaders.last(where: { $0.from <= time }), lastReport.leader == nil else {
+            return isLossUndated
+        }
+        if isLossUndated { return true }
+        if recording.isPolled { return nil }
+        // An event dates the new leader more precisely than the next answer does.
+        let hasNewLeader = periods.compactMap(\.end).contains { lastReport.from < $0.at && $0.at <= time }
+        return !hasNewLeader
     }
 }
 

@@ -41,36 +41,42 @@ package struct FaultImpact: Hashable, Sendable {
     }
 
     private mutating func classify(_ queue: QueueInfo, _ before: Reach, _ after: Reach) {
-        let leader = queue.leader ?? queue.node
-        let mirrors = queue.mirrors ?? []
-        let members = queue.members ?? ([leader].compactMap { $0 } + mirrors)
         switch queue.type {
-        case .quorum, .stream:
-            // A queue's member can be offline although its node is up, such as in maintenance mode or soon after a
-            // start.
-            let offlineMembers = members.filter { queue.online?.contains($0) == false || before.drained.contains($0) }
-            let before = before.without(offlineMembers)
-            let after = after.without(offlineMembers)
-            guard before.anyReachesMajority(of: members) else { return lacksMajority.append(queue.id) }
-            if !after.anyReachesMajority(of: members) {
-                losesMajority.append(queue.id)
-            } else if let leader, before.reachesMajority(leader, of: members),
-                !after.reachesMajority(leader, of: members)
-            {
-                losesLeader.append(queue.id)
-            }
-        default:
-            guard let leader else { return }
-            guard before.serves(leader) else { return }
-            if after.serves(leader) { return }
-            if mirrors.isEmpty {
-                unavailable.append(queue.id)
-                if queue.durable == false || queue.exclusive == true { transient.append(queue.id) }
-            } else if (queue.synchronisedMirrors ?? mirrors).contains(where: after.serves) {
-                losesLeader.append(queue.id)
-            } else {
-                losesMajority.append(queue.id)
-            }
+        case .quorum, .stream: classify(needingMajority: queue, before, after)
+        default: classify(classic: queue, before, after)
+        }
+    }
+
+    private mutating func classify(needingMajority queue: QueueInfo, _ before: Reach, _ after: Reach) {
+        let leader = queue.leader ?? queue.node
+        let members = queue.members ?? ([leader].compactMap { $0 } + (queue.mirrors ?? []))
+        // A queue's member can be offline although its node is up, such as in maintenance mode or soon after a
+        // start.
+        let offlineMembers = members.filter { queue.online?.contains($0) == false || before.drained.contains($0) }
+        let before = before.without(offlineMembers)
+        let after = after.without(offlineMembers)
+        guard before.anyReachesMajority(of: members) else { return lacksMajority.append(queue.id) }
+        if !after.anyReachesMajority(of: members) {
+            losesMajority.append(queue.id)
+        } else if let leader, before.reachesMajority(leader, of: members),
+            !after.reachesMajority(leader, of: members)
+        {
+            losesLeader.append(queue.id)
+        }
+    }
+
+    private mutating func classify(classic queue: QueueInfo, _ before: Reach, _ after: Reach) {
+        guard let leader = queue.leader ?? queue.node else { return }
+        guard before.serves(leader) else { return }
+        if after.serves(leader) { return }
+        let mirrors = queue.mirrors ?? []
+        if mirrors.isEmpty {
+            unavailable.append(queue.id)
+            if queue.durable == false || queue.exclusive == true { transient.append(queue.id) }
+        } else if (queue.synchronisedMirrors ?? mirrors).contains(where: after.serves) {
+            losesLeader.append(queue.id)
+        } else {
+            losesMajority.append(queue.id)
         }
     }
 }

@@ -111,11 +111,18 @@ struct LaneHistory {
         changes = changes.enumerated().sorted { ($0.element.from, $0.offset) < ($1.element.from, $1.offset) }
             .map(\.element)
         guard let firstChange = changes.first, recording.knownSince() == nil else { return changes }
-        // Work out who led before the first known change. A broker that records its own timeline has events from before
-        // the first poll, but none for a queue that was not watched then. So the first known leader of a replicated
-        // queue is extended into the past only if there is no sign of an election or of a failed member.
+        return leadership(before: firstChange, queue, recording) + changes
+    }
+
+    /// Who led the queue before the first known change; empty if that cannot be inferred.
+    private static func leadership(
+        before firstChange: (from: Double, leader: String?), _ queue: ClusterLog.Queue, _ recording: ClusterLog
+    ) -> [(from: Double, leader: String?)] {
+        // A broker that records its own timeline has events from before the first poll, but none for a queue that was
+        // not watched then. So the first known leader of a replicated queue is extended into the past only if there is
+        // no sign of an election or of a failed member.
         guard firstChange.leader != nil else {
-            return [(-.infinity, leader(before: firstChange, queue, recording))] + changes
+            return [(-.infinity, leader(before: firstChange, queue, recording))]
         }
         let isElected = recording.events.contains {
             $0.at == firstChange.from && $0.isAbout(queue.id) && $0.kind != .available
@@ -123,8 +130,8 @@ struct LaneHistory {
         let hasFailure = recording.events.contains {
             $0.at <= firstChange.from && queue.members.contains($0.node) && $0.isFailure
         }
-        if queue.isReplicated, isElected || hasFailure { return changes }
-        return [(-.infinity, firstChange.leader)] + changes
+        if queue.isReplicated, isElected || hasFailure { return [] }
+        return [(-.infinity, firstChange.leader)]
     }
 
     /// Infers who led the queue before it lost its leader: the member that failed shortly before the loss.

@@ -18,25 +18,14 @@ final class TimelineReader: Sendable {
         guard let endpoint = source as? any TimelineRecording else {
             throw .refused("the timeline", reason: "\(source.address) does not record one")
         }
-        let missedSeconds =
-            sinceKept.map { Int($0.components.seconds) + Self.marginSeconds } ?? ClusterTimeline.secondsMax
-        let seconds = min(missedSeconds, ClusterTimeline.secondsMax)
+        let seconds = Self.secondsToRequest(since: sinceKept)
         var answer = try await endpoint.timeline(seconds: seconds)
         let previousChoice = lastWanted.withLock { $0 }
         // While the console shows no timeline, or has not chosen queues yet, leave the watch list alone: another
         // console may use the list.
         if let queues, previousChoice != nil || !queues.isEmpty {
-            let currentList = answer.watched
-            // Keep another console's queues on the list if they fit. If they do not fit, replace them only when this
-            // console's choice has changed, or two consoles would overwrite each other's list at every poll. The
-            // console whose queues were replaced then adopts the other's (`WatchList.adopt`).
-            let otherConsolesQueues = currentList.filter {
-                !queues.contains($0) && previousChoice?.contains($0) != true
-            }
-            let newList = (queues + otherConsolesQueues).prefix(ClusterTimeline.watchedMax)
-            let hasRoom = queues.count + otherConsolesQueues.count <= ClusterTimeline.watchedMax
-            if previousChoice != queues || hasRoom, Set(newList) != Set(currentList) {
-                try await endpoint.watch(Array(newList))
+            if let newList = Self.watchList(replacing: answer.watched, wanted: queues, previousChoice: previousChoice) {
+                try await endpoint.watch(newList)
                 answer = try await endpoint.timeline(seconds: seconds)
             }
             lastWanted.withLock { $0 = queues }
@@ -45,6 +34,27 @@ final class TimelineReader: Sendable {
             answer.keep(wantedQueues)
         }
         return answer
+    }
+
+    private static func secondsToRequest(since sinceKept: Duration?) -> Int {
+        guard let sinceKept else { return ClusterTimeline.secondsMax }
+        return min(Int(sinceKept.components.seconds) + marginSeconds, ClusterTimeline.secondsMax)
+    }
+
+    /// The watch list to send to the endpoint; nil to leave it as it is. Another console's queues stay on the list if
+    /// they fit.
+    private static func watchList(
+        replacing currentList: [QueueID], wanted queues: [QueueID], previousChoice: [QueueID]?
+    ) -> [QueueID]? {
+        let ownQueues = queues + (previousChoice ?? [])
+        let otherConsolesQueues = currentList.filter { !ownQueues.contains($0) }
+        let combinedList = queues + otherConsolesQueues
+        // If they do not fit, replace them only when this console's choice has changed, or two consoles would overwrite
+        // each other's list at every poll. The other console then adopts this one's queues (`WatchList.adopt`).
+        let hasRoom = combinedList.count <= ClusterTimeline.watchedMax
+        guard hasRoom || previousChoice != queues else { return nil }
+        let newList = Array(combinedList.prefix(ClusterTimeline.watchedMax))
+        return Set(newList) == Set(currentList) ? nil : newList
     }
 }
 

@@ -122,6 +122,14 @@ struct WatchList: Hashable, Sendable {
     mutating func offer(_ page: Page<QueueInfo>, _ request: QueuePageRequest) {
         let isCompleteList = page.isWhole && request.vhost == nil && request.nameFilter.isEmpty
         let listedIDs = Set(page.items.map(\.id))
+        forgetQueues(notIn: listedIDs, isCompleteList: isCompleteList)
+        let candidates = page.items.filter { $0.exclusive != true }
+        updateAutomaticChoice(among: candidates, listedIDs: listedIDs)
+        chooseWitnesses(among: candidates, isAll: isCompleteList)
+    }
+
+    /// Forgets the queues that were deleted. A partial list cannot show these, so it only bounds what is remembered.
+    private mutating func forgetQueues(notIn listedIDs: Set<QueueID>, isCompleteList: Bool) {
         if isCompleteList {
             chosen?.removeAll { !listedIDs.contains($0) }
             offered.removeAll { !listedIDs.contains($0) }
@@ -133,8 +141,9 @@ struct WatchList: Hashable, Sendable {
             rates = rates.filter { relevantIDs.contains($0.key) }
             silent.formIntersection(relevantIDs)
         }
-        let candidates = page.items.filter { $0.exclusive != true }
-        defer { chooseWitnesses(among: candidates, isAll: isCompleteList) }
+    }
+
+    private mutating func updateAutomaticChoice(among candidates: [QueueInfo], listedIDs: Set<QueueID>) {
         for queue in candidates where queue.traffic > 0 { rates[queue.id] = queue.traffic }
         let isSettling = candidates.contains { $0.traffic > 0 } && listsWithTraffic < Self.settling
         if isSettling { listsWithTraffic += 1 }
@@ -149,7 +158,7 @@ struct WatchList: Hashable, Sendable {
             return !hasBetterCandidate || isUseful(id)
         }
         guard keptIDs.count < places else { return }
-        let newChoice = keptIDs + best(candidates, beside: keptIDs)
+        let newChoice = keptIDs + bestQueues(candidates, beside: keptIDs)
         if Set(newChoice) != Set(offered) { offered = newChoice }
     }
 
@@ -168,7 +177,7 @@ struct WatchList: Hashable, Sendable {
 
     /// The best queues of a list for the free places: replicated queues first, but one place for a queue without
     /// replicas, preferably on a node that leads none of the others.
-    private func best(_ candidates: [QueueInfo], beside keptIDs: [QueueID]) -> [QueueID] {
+    private func bestQueues(_ candidates: [QueueInfo], beside keptIDs: [QueueID]) -> [QueueID] {
         let rankedQueues = candidates.filter { !keptIDs.contains($0.id) }.sorted { isBetter($0, $1) }
         let replicated = rankedQueues.filter(\.isReplicated)
         let unreplicated = rankedQueues.filter { !$0.isReplicated }
@@ -177,22 +186,32 @@ struct WatchList: Hashable, Sendable {
         var freePlaces = places - keptIDs.count
         let placesForUnreplicated = topUnreplicatedRate > 0 && !keepsUnreplicated ? 1 : 0
         let confirmingQueues = replicated.filter { !silent.contains($0.id) }
-        var pickedQueues = Array(confirmingQueues.prefix(freePlaces - placesForUnreplicated))
+        let pickedQueues = Array(confirmingQueues.prefix(freePlaces - placesForUnreplicated))
         freePlaces -= pickedQueues.count
-        var coveredNodes = Set(
-            (pickedQueues + candidates.filter { keptIDs.contains($0.id) }).compactMap { $0.leader ?? $0.node })
-        var remainingQueues = unreplicated + replicated.filter { silent.contains($0.id) }
-        while freePlaces > 0, !remainingQueues.isEmpty {
+        let keptQueues = candidates.filter { keptIDs.contains($0.id) }
+        let coveredNodes = Set((pickedQueues + keptQueues).compactMap { $0.leader ?? $0.node })
+        let remainingQueues = unreplicated + replicated.filter { silent.contains($0.id) }
+        let spreadQueues = pick(freePlaces, from: remainingQueues, avoiding: coveredNodes, topRate: topUnreplicatedRate)
+        return (pickedQueues + spreadQueues).map(\.id)
+    }
+
+    /// Takes the first `count` queues, but prefers a busy queue on a node that has no watched queue yet.
+    private func pick(_ count: Int, from queues: [QueueInfo], avoiding nodes: Set<String>, topRate: Double)
+        -> [QueueInfo]
+    {
+        var coveredNodes = nodes
+        var remainingQueues = queues
+        var pickedQueues: [QueueInfo] = []
+        while pickedQueues.count < count, !remainingQueues.isEmpty {
             let indexOnNewNode = remainingQueues.firstIndex { queue in
                 guard let node = queue.node, !coveredNodes.contains(node) else { return false }
-                return hasConfirmedTraffic(queue) && rate(queue) * Self.spreadFactor >= topUnreplicatedRate
+                return hasConfirmedTraffic(queue) && rate(queue) * Self.spreadFactor >= topRate
             }
             let nextQueue = remainingQueues.remove(at: indexOnNewNode ?? 0)
             if let node = nextQueue.node { coveredNodes.insert(node) }
             pickedQueues.append(nextQueue)
-            freePlaces -= 1
         }
-        return pickedQueues.map(\.id)
+        return pickedQueues
     }
 
     private func rate(_ queue: QueueInfo) -> Double { rates[queue.id] ?? 0 }

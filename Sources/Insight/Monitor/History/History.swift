@@ -66,20 +66,24 @@ package struct History: Sendable {
         case .overview:
             overview = overview.filled(with: samples.map { OverviewPoint($0, at: now - $0.age) }, time: \.time)
         case .queue(let id), .queueHour(let id):
-            // Only one queue at a time keeps an hour of samples, so shrink the history of the previous one.
-            if subject == .queueHour(id), queueWithHour != id {
-                if let previousID = queueWithHour { queues[previousID]?.resize(to: History.queueCapacity) }
-                queueWithHour = id
-            }
-            queueUpdates += 1
-            makeRoom(for: queues[id] == nil ? 1 : 0, keeping: [id])
-            if queueWithHour == id { queues[id, default: QueueHistory()].resize(to: History.hourCapacity) }
-            queues[id, default: QueueHistory()].record(kept: samples, at: now)
+            record(kept: samples, ofQueue: id, keepsHour: subject == .queueHour(id), at: now)
         case .exchange(let id): fill(.exchange(id))
         case .connection(let name): fill(.connection(name))
         case .channel(let name): fill(.channel(name))
         case .node(let name): fill(.node(name))
         }
+    }
+
+    private mutating func record(kept samples: [KeptSample], ofQueue id: QueueID, keepsHour: Bool, at now: Duration) {
+        // Only one queue at a time keeps an hour of samples, so shrink the history of the previous one.
+        if keepsHour, queueWithHour != id {
+            if let previousID = queueWithHour { queues[previousID]?.resize(to: History.queueCapacity) }
+            queueWithHour = id
+        }
+        queueUpdates += 1
+        makeRoom(for: queues[id] == nil ? 1 : 0, keeping: [id])
+        if queueWithHour == id { queues[id, default: QueueHistory()].resize(to: History.hourCapacity) }
+        queues[id, default: QueueHistory()].record(kept: samples, at: now)
     }
 
     /// Adds the broker's past counts of ready messages for a listed queue, so that its trend is known from the start.

@@ -50,12 +50,25 @@ struct Demand: Equatable, Sendable {
     }
 
     func needs(_ broker: Circumstances) -> [Need] {
+        var needs = resourceNeeds(broker)
+        if broker.shared.contains(.wiring), visible.contains(.wiring) {
+            needs.append(Need(query: .survey(.consumers), priority: .screen, pace: pace(of: .wiring, broker)))
+        }
+        if broker.counting != .off { needs += rowNeeds(broker) }
+        if let chart = focus.chart, broker.capabilities.keepsHistory, !isPaused, !broker.precautions.recounts {
+            needs.append(Need(query: .keptSamples(chart), priority: .rows, pace: nil))
+        }
+        return needs
+    }
+
+    /// One need for each resource that is polled.
+    private func resourceNeeds(_ broker: Circumstances) -> [Need] {
         let listKeys = visible.compactMap { if case .declared(let key) = $0 { key } else { nil } }
         let declaredLists = listKeys.sorted { $0.name < $1.name }.map(Resource.declared)
         let resources = (Self.order + declaredLists).filter {
             isPolled($0) && $0.isSupported(by: broker.capabilities)
         }
-        var needs = resources.compactMap { resource in
+        return resources.compactMap { resource in
             let isReadOnce = resource == .detail && opened?.isReadOnce == true
             return query(for: resource, broker).map {
                 Need(
@@ -63,20 +76,15 @@ struct Demand: Equatable, Sendable {
                     resource: resource)
             }
         }
-        if broker.shared.contains(.wiring), visible.contains(.wiring) {
-            needs.append(Need(query: .survey(.consumers), priority: .screen, pace: pace(of: .wiring, broker)))
-        }
-        if broker.counting != .off {
-            var pace = listPace(broker)
-            // Each row is a separate request. Scale the pace so that all rows together cost the broker as much as one
-            // list.
-            pace.costFactor *= focus.rows.count
-            needs += focus.rows.map { Need(query: .queue($0), priority: .rows, pace: pace) }
-        }
-        if let chart = focus.chart, broker.capabilities.keepsHistory, !isPaused, !broker.precautions.recounts {
-            needs.append(Need(query: .keptSamples(chart), priority: .rows, pace: nil))
-        }
-        return needs
+    }
+
+    /// One need for each visible row of a page that is made from counts.
+    private func rowNeeds(_ broker: Circumstances) -> [Need] {
+        var pace = listPace(broker)
+        // Each row is a separate request. Scale the pace so that all rows together cost the broker as much as one
+        // list.
+        pace.costFactor *= focus.rows.count
+        return focus.rows.map { Need(query: .queue($0), priority: .rows, pace: pace) }
     }
 
     private func isPolled(_ resource: Resource) -> Bool {
@@ -159,16 +167,19 @@ struct Demand: Equatable, Sendable {
             return Pace(
                 interval: broker.capabilities.isEmbedded
                     ? PollingLimits.embeddedTimelineInterval : PollingLimits.remoteTimelineInterval)
-        case .leadership:
-            // The statistics interval does not apply, because each answer has the current leader.
-            let minInterval =
-                followsFailover(broker) ? PollingLimits.leadershipInterval : PollingLimits.minRemoteListInterval
-            // RabbitMQ logs a line for each of these requests, and there is one request per queue, so limit their rate.
-            let logLimit: Duration =
-                broker.capabilities.product == .rabbitMQ
-                ? PollingLimits.loggedRequestInterval * (broker.watched.count + 1) : .zero
-            return Pace(interval: max(interval, minInterval, logLimit))
+        case .leadership: return leadershipPace(broker)
         }
+    }
+
+    private func leadershipPace(_ broker: Circumstances) -> Pace {
+        // The statistics interval does not apply, because each answer has the current leader.
+        let minInterval =
+            followsFailover(broker) ? PollingLimits.leadershipInterval : PollingLimits.minRemoteListInterval
+        // RabbitMQ logs a line for each of these requests, and there is one request per queue, so limit their rate.
+        let logLimit: Duration =
+            broker.capabilities.product == .rabbitMQ
+            ? PollingLimits.loggedRequestInterval * (broker.watched.count + 1) : .zero
+        return Pace(interval: max(interval, minInterval, logLimit))
     }
 
     private func followsFailover(_ broker: Circumstances) -> Bool {

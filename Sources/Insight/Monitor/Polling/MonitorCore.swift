@@ -85,16 +85,20 @@ struct MonitorCore: Sendable {
         writeCluster(at: now)
         if headline != previousHeadline || reviewTimes.contains(where: { $0 <= now }) { publisher.noteUrgent(at: now) }
         if publisher.decide(awaitsAnswers: !scheduler.inFlight.isEmpty, at: now) {
-            settle(at: now)
+            reconcileState(at: now)
             output.publishes = true
             // The diagnosis may have new questions.
             output.requests += dispatch(at: now)
         }
-        guard !demand.isResting else { return output }
+        if !demand.isResting { output.wakeAt = nextWake(after: now, plan) }
+        return output
+    }
+
+    /// The earliest time at which any part of the monitor has something to do.
+    private func nextWake(after now: Duration, _ plan: ClusterWatch.Plan) -> Duration? {
         let lateAt = cluster.lateTime(contact, scheduler).flatMap { $0 > now ? $0 : nil }
         let deadlines = [scheduler.nextWake(after: now), plan.wakeAt, lateAt, publisher.deadline].compactMap { $0 }
-        output.wakeAt = (deadlines + reviewTimes).min()
-        return output
+        return (deadlines + reviewTimes).min()
     }
 
     /// The part of the state whose changes must be shown at once.
@@ -114,7 +118,7 @@ struct MonitorCore: Sendable {
         case .woken: break
         case .started: publisher.noteUrgent(at: now)
         case .command(let command):
-            follow(command, at: now)
+            execute(command, at: now)
             publisher.noteCommand(at: now)
         case .finished(let id, let result, let replyTimes): finish(id, result, replyTimes: replyTimes, at: now)
         case .heard(let question, let answer):
@@ -124,25 +128,18 @@ struct MonitorCore: Sendable {
             }
         case .probed(let reading):
             // Refresh when the probe's queues change, because their leaders are read from the queue list.
-            if reading.queues.count != store.state.probe?.queues.count || reading.hasEnded { follow(.refresh, at: now) }
+            if reading.queues.count != store.state.probe?.queues.count || reading.hasEnded {
+                execute(.refresh, at: now)
+            }
             store.state.probe = reading
             cluster.follow(reading)
             publisher.noteUrgent(at: now)
         }
     }
 
-    private mutating func follow(_ command: MonitorCommand, at now: Duration) {
+    private mutating func execute(_ command: MonitorCommand, at now: Duration) {
         switch command {
-        case .refresh:
-            store.queueList.refusedUntil = .zero
-            scheduler.refresh(at: now) { need, interval in
-                guard let pace = need.pace, let interval else {
-                    // Of the queries that are sent only once, repeat just these two.
-                    return need.query == .capabilities || need.resource == .detail
-                }
-                // Do not refresh a background list whose interval has been stretched because the list is costly.
-                return need.priority < .background || interval <= pace.interval
-            }
+        case .refresh: refresh(at: now)
         case .list(let request) where request.vhost.exact != demand.page.vhost.exact:
             for query in store.leaveVhost() { scheduler.restart(query, at: now) }
             basis = nil
@@ -156,6 +153,19 @@ struct MonitorCore: Sendable {
         default: break
         }
         demand.apply(command)
+    }
+
+    /// Makes the queries due at once, as the user has asked.
+    private mutating func refresh(at now: Duration) {
+        store.queueList.refusedUntil = .zero
+        scheduler.refresh(at: now) { need, interval in
+            guard let pace = need.pace, let interval else {
+                // Of the queries that are sent only once, repeat just these two.
+                return need.query == .capabilities || need.resource == .detail
+            }
+            // Do not refresh a background list whose interval has been stretched because the list is costly.
+            return need.priority < .background || interval <= pace.interval
+        }
     }
 
     private mutating func finish(
@@ -199,11 +209,7 @@ struct MonitorCore: Sendable {
 
     private mutating func receive(_ error: EndpointError, to query: Query, at now: Duration) {
         if contact.isLost(by: error, of: query, cluster.precautions) {
-            if contact.isConnected { cluster.leaveEndpoint(&store.state) }
-            let wait = contact.lose(error, interval: demand.interval)
-            scheduler.startOver(at: now)
-            updateNeeds(at: now)
-            return scheduler.postpone(.capabilities, until: now + wait)
+            return giveUpEndpoint(after: error, at: now)
         }
         // One slow list does not prove that the broker is in trouble, so request the overview to find out.
         if error.isUnanswered, query != .overview, scheduler[.overview].error == nil {
@@ -214,6 +220,15 @@ struct MonitorCore: Sendable {
         store.receive(error, to: query, demand, at: now)
         survey?.receive(error, to: query, at: now)
         if survey?.readsQueues(with: query) == true { store.state.surveyError = error }
+    }
+
+    /// Moves on to the next endpoint, and starts over there.
+    private mutating func giveUpEndpoint(after error: EndpointError, at now: Duration) {
+        if contact.isConnected { cluster.leaveEndpoint(&store.state) }
+        let wait = contact.lose(error, interval: demand.interval)
+        scheduler.startOver(at: now)
+        updateNeeds(at: now)
+        scheduler.postpone(.capabilities, until: now + wait)
     }
 
     // MARK: Requests
@@ -229,23 +244,7 @@ struct MonitorCore: Sendable {
     }
 
     private mutating func updateNeeds(at now: Duration) {
-        if let capabilities = contact.broker {
-            store.state.capabilities = capabilities
-            let broker = Circumstances(
-                capabilities: capabilities, long: store.longLists,
-                shared: survey == nil ? [] : store.shareableLists(in: demand.page.vhost),
-                counting: store.counting(for: demand), watched: cluster.watched, precautions: cluster.precautions)
-            let newBasis = Basis(
-                demand: demand, broker: broker, isEarly: survey?.isEarly(at: now) == true,
-                listsInDoubt: survey?.listsInDoubt ?? [])
-            let previousBasis = exchange(&basis, with: newBasis)
-            if newBasis != previousBasis {
-                listNeeds = demand.needs(broker)
-                store.follow(listNeeds, shared: broker.shared, demand)
-                survey?.meet(capabilities, at: now)
-                listNeeds += survey?.listNeeds(broker, vhost: demand.page.vhost, isEarly: newBasis.isEarly) ?? []
-            }
-        }
+        if let capabilities = contact.broker { updateListNeeds(for: capabilities, at: now) }
         var needs = listNeeds
         if !contact.isConnected { needs.append(Need(query: .capabilities, priority: .nodes, pace: nil)) }
         if !demand.isPaused {
@@ -254,6 +253,24 @@ struct MonitorCore: Sendable {
                 ?? []
         }
         scheduler.need(needs, remembering: store.sources.values, at: now)
+    }
+
+    /// Recomputes the lists that the panels and the diagnosis need, if their ``Basis`` has changed.
+    private mutating func updateListNeeds(for capabilities: EndpointCapabilities, at now: Duration) {
+        store.state.capabilities = capabilities
+        let broker = Circumstances(
+            capabilities: capabilities, long: store.longLists,
+            shared: survey == nil ? [] : store.shareableLists(in: demand.page.vhost),
+            counting: store.counting(for: demand), watched: cluster.watched, precautions: cluster.precautions)
+        let newBasis = Basis(
+            demand: demand, broker: broker, isEarly: survey?.isEarly(at: now) == true,
+            listsInDoubt: survey?.listsInDoubt ?? [])
+        let previousBasis = exchange(&basis, with: newBasis)
+        guard newBasis != previousBasis else { return }
+        listNeeds = demand.needs(broker)
+        store.follow(listNeeds, shared: broker.shared, demand)
+        survey?.meet(capabilities, at: now)
+        listNeeds += survey?.listNeeds(broker, vhost: demand.page.vhost, isEarly: newBasis.isEarly) ?? []
     }
 
     // MARK: The state
@@ -267,7 +284,7 @@ struct MonitorCore: Sendable {
     }
 
     /// Makes all parts of the state agree, before it is published.
-    private mutating func settle(at now: Duration) {
+    private mutating func reconcileState(at now: Duration) {
         store.reconcileQueues(demand, at: now)
         let askedAt = queuesAskedAt.take() ?? now
         if let rows = store.queueList.unwatched.take() {

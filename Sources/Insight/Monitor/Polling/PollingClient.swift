@@ -118,7 +118,7 @@ package final class PollingClient: Sendable {
                         inbox.yield(.heard(question, await question.ask(endpoints[question.endpoint])))
                     }
                 }
-                if case .woken = event, timer.map({ $0.time <= now }) == true { timer = nil }
+                if case .woken = event, let dueAt = timer?.time, dueAt <= now { timer = nil }
                 if output.wakeAt != timer?.time {
                     timer?.task.cancel()
                     timer = output.wakeAt.map { ($0, wakeTask(at: $0)) }

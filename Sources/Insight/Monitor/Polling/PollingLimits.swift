@@ -12,7 +12,8 @@ package enum PollingLimits {
     package static let minRemoteListInterval: Duration = .seconds(5)
     /// The longest interval; slow replies do not extend an interval further.
     package static let maxInterval: Duration = .seconds(60)
-    /// A remote list's interval is at least this many times its cost. See ``Pace/costFactor``.
+    /// A remote list's interval is at least this many times the time that the broker needs to produce it. A list that
+    /// takes 2 s is read at most every 20 s. See ``Pace/costFactor``.
     static let listCostFactor = 10
     /// Replaces ``listCostFactor`` for the counts of all queues, and for a list that does not fit on one page.
     static let longListCostFactor = 40

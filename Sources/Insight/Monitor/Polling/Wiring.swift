@@ -45,29 +45,39 @@ package struct Wiring: Equatable, Sendable, Codable {
     package static func read(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError) -> Wiring {
         let totals = try await endpoint.overview().objectTotals
         let hasManyQueues = (totals.queues ?? 0) > maxQueues
-        var consumers: [ConsumerInfo] = []
-        var consumersGap: String?
         // With many queues, each one is read individually when it is shown, and that answer includes its consumers.
-        if (totals.consumers ?? 0) > maxConsumers, !hasManyQueues {
-            consumersGap = "too many consumers"
-        } else if !hasManyQueues {
-            do throws(EndpointError) {
-                consumers = try await endpoint.consumers(vhost: vhost)
-            } catch let error where !error.isUnanswered {
-                consumersGap = "consumers not listed"
-            }
-        }
+        let (consumers, consumersGap) =
+            hasManyQueues ? ([], nil) : try await readConsumers(of: vhost, total: totals.consumers ?? 0, at: endpoint)
         let allBindings = hasManyQueues ? nil : try await bindings(.all(vhost: vhost), at: endpoint)
         var wiring = Wiring(bindings: allBindings, consumers: consumers)
         wiring.consumersGap = consumersGap
         guard hasManyQueues else { return wiring }
-        let busiestExchanges = try await endpoint.exchanges(ListRequest(vhost: vhost)).items
-            .filter { !$0.name.isEmpty && ($0.publishIn?.rate ?? 0) > 0 }
-            .sorted { $0.publishIn?.rate ?? 0 > $1.publishIn?.rate ?? 0 }
+        let busiestExchanges = try await exchangesByTraffic(in: vhost, at: endpoint)
         for exchange in busiestExchanges.prefix(maxExchanges) {
             wiring.bindings[exchange.id] = try await bindings(.fromExchange(exchange.id), at: endpoint)
         }
         return wiring
+    }
+
+    /// Reads the consumers, or returns why they are unknown.
+    private static func readConsumers(of vhost: String?, total: Int, at endpoint: any Inspecting)
+        async throws(EndpointError) -> (consumers: [ConsumerInfo], gap: String?)
+    {
+        guard total <= maxConsumers else { return ([], "too many consumers") }
+        do throws(EndpointError) {
+            return (try await endpoint.consumers(vhost: vhost), nil)
+        } catch let error where !error.isUnanswered {
+            return ([], "consumers not listed")
+        }
+    }
+
+    /// The named exchanges that get messages, the busiest first.
+    private static func exchangesByTraffic(in vhost: String?, at endpoint: any Inspecting) async throws(EndpointError)
+        -> [ExchangeInfo]
+    {
+        try await endpoint.exchanges(ListRequest(vhost: vhost)).items
+            .filter { !$0.name.isEmpty && ($0.publishIn?.rate ?? 0) > 0 }
+            .sorted { $0.publishIn?.rate ?? 0 > $1.publishIn?.rate ?? 0 }
     }
 
     /// Reads bindings. Returns nil if the broker refuses the request, so that they are shown as unknown.

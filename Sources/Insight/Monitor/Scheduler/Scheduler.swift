@@ -124,18 +124,22 @@ struct Scheduler: Sendable {
         var requests: [Request] = []
         for (need, _) in dueNeeds.sorted(by: { $0.deadline < $1.deadline }) {
             guard hasRoom(for: need, beside: others, at: now) else { continue }
-            let request = Request(id: nextID, need: need, sentAt: now, wasAlone: inFlight.isEmpty)
-            nextID += 1
-            for index in inFlight.indices { inFlight[index].wasAlone = false }
-            inFlight.append(request)
-            requests.append(request)
-            update(need.query) { slot in
-                slot.requestID = request.id
-                slot.sentAt = now
-                slot.forcedAt = nil
-            }
+            requests.append(startRequest(for: need, at: now))
         }
         return requests
+    }
+
+    private mutating func startRequest(for need: Need, at now: Duration) -> Request {
+        let request = Request(id: nextID, need: need, sentAt: now, wasAlone: inFlight.isEmpty)
+        nextID += 1
+        for index in inFlight.indices { inFlight[index].wasAlone = false }
+        inFlight.append(request)
+        update(need.query) { slot in
+            slot.requestID = request.id
+            slot.sentAt = now
+            slot.forcedAt = nil
+        }
+        return request
     }
 
     private func hasRoom(for need: Need, beside others: Int, at now: Duration) -> Bool {
@@ -167,14 +171,7 @@ struct Scheduler: Sendable {
     ) -> Request? {
         guard let index = inFlight.firstIndex(where: { $0.id == id }) else { return nil }
         let request = inFlight.remove(at: index)
-        let previousDistance = link.distance
-        for time in replyTimes { link.record(time, wasAlone: request.wasAlone) }
-        if case .timedOut? = error { link.slowDown() }
-        if case .throttled(let wait)? = error {
-            throttledUntil = max(
-                throttledUntil, now + min(wait ?? PollingLimits.throttledRetry, PollingLimits.maxInterval))
-        }
-        if link.distance != previousDistance { planAll() }
+        updateLink(after: request, error: error, replyTimes: replyTimes, at: now)
         guard self[request.query].requestID == id else { return nil }
         let elapsed = now - request.sentAt
         update(request.query) { slot in
@@ -192,6 +189,20 @@ struct Scheduler: Sendable {
             }
         }
         return request
+    }
+
+    /// Learns from a reply how fast the link is, and whether the broker wants a pause.
+    private mutating func updateLink(
+        after request: Request, error: EndpointError?, replyTimes: [Duration], at now: Duration
+    ) {
+        let previousDistance = link.distance
+        for time in replyTimes { link.record(time, wasAlone: request.wasAlone) }
+        if case .timedOut? = error { link.slowDown() }
+        if case .throttled(let wait)? = error {
+            throttledUntil = max(
+                throttledUntil, now + min(wait ?? PollingLimits.throttledRetry, PollingLimits.maxInterval))
+        }
+        if link.distance != previousDistance { planAll() }
     }
 
     private static func pause(after error: EndpointError, elapsed: Duration) -> Duration {
@@ -215,6 +226,7 @@ struct Scheduler: Sendable {
         time + (max(interval, PollingLimits.minInterval) + link.roundTrip) * PollingLimits.missedRefreshes
     }
 
+    /// How long the broker worked on the last answer: its reply times without the time on the network.
     private func cost(of slot: Slot) -> Duration {
         slot.replyTimes.reduce(.zero) { $0 + max(.zero, $1 - link.distance) }
     }
@@ -236,17 +248,20 @@ struct Scheduler: Sendable {
         let pace = slot.needs.compactMap(\.pace).min { $0.interval(cost: cost) < $1.interval(cost: cost) }
         slot.interval = pace?.interval(cost: cost)
         guard !slot.isInFlight else { return slot }
-        var dueAt = slot.forcedAt
-        if dueAt == nil, !isPaused, let sentAt = slot.sentAt {
-            if let pace, let interval = slot.interval {
-                let retry = PollingLimits.listRetry * slot.failures
-                let wait = slot.error?.isTemporary == true ? min(interval, retry) : interval
-                dueAt = sentAt.rounded(.down, to: pace.beat) + wait
-            } else if slot.error != nil {
-                dueAt = sentAt + min(PollingLimits.singleRetry * slot.failures, PollingLimits.maxInterval)
-            }
-        }
+        let dueAt = slot.forcedAt ?? repeatTime(of: slot, pace: pace)
         slot.dueAt = dueAt.map { max($0, slot.notBefore) }
         return slot
+    }
+
+    /// When a query that has been sent is to be repeated or retried; nil if it is not.
+    private func repeatTime(of slot: Slot, pace: Pace?) -> Duration? {
+        guard !isPaused, let sentAt = slot.sentAt else { return nil }
+        if let pace, let interval = slot.interval {
+            let retry = PollingLimits.listRetry * slot.failures
+            let wait = slot.error?.isTemporary == true ? min(interval, retry) : interval
+            return sentAt.rounded(.down, to: pace.beat) + wait
+        }
+        guard slot.error != nil else { return nil }
+        return sentAt + min(PollingLimits.singleRetry * slot.failures, PollingLimits.maxInterval)
     }
 }

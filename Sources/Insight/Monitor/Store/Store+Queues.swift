@@ -178,6 +178,10 @@ extension Store {
             for queue in rows.queues where queue.id == demand.selected { addToPage(queue, at: now) }
         }
         if let row = demand.selected.flatMap(row(of:)) { state.queue.value?.takeFigures(of: row) }
+        updatePendingPurges(at: now)
+    }
+
+    private mutating func updatePendingPurges(at now: Duration) {
         let lag = (state.capabilities?.statisticsInterval ?? .zero) * Self.purgeIntervals
         let listedAt = state.queues.sampledAt ?? now
         // A purge stays pending until the count drops. It also times out, because publishers may have refilled the

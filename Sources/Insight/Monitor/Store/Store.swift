@@ -107,15 +107,21 @@ struct Store: Sendable {
         case .queue(let queue): receive(alone: queue, demand, at: now)
         case .exchanges(let page):
             if query == .exchanges(vhost: nil) { keepWhole(page, of: .exchanges, in: \.exchanges, demand, at: now) }
-            if query == .exchanges(vhost: demand.page.vhost), !isPart(.exchanges, page) { show(page, at: now) }
+            if query == .exchanges(vhost: demand.page.vhost), !comesFromSharedList(.exchanges, page) {
+                show(page, at: now)
+            }
         case .connections(let page):
             if query == .connections(vhost: nil) {
                 keepWhole(page, of: .connections, in: \.connections, demand, at: now)
             }
-            if query == .connections(vhost: demand.page.vhost), !isPart(.connections, page) { show(page, at: now) }
+            if query == .connections(vhost: demand.page.vhost), !comesFromSharedList(.connections, page) {
+                show(page, at: now)
+            }
         case .channels(let page):
             if query == .channels(vhost: nil) { keepWhole(page, of: .channels, in: \.channels, demand, at: now) }
-            if query == .channels(vhost: demand.page.vhost), !isPart(.channels, page) { show(page, at: now) }
+            if query == .channels(vhost: demand.page.vhost), !comesFromSharedList(.channels, page) {
+                show(page, at: now)
+            }
         case .wiring(let wiring): state.wiring.store(wiring, at: now)
         case .declared(let deliver): deliver(&state, now)
         case .detail(let detail): state.detail.store(detail, at: now)
@@ -165,7 +171,7 @@ struct Store: Sendable {
     }
 
     /// Whether the panels get their data from the shared list of all vhosts, rather than directly from this page.
-    private func isPart<Item>(_ resource: Resource, _ page: Page<Item>) -> Bool {
+    private func comesFromSharedList<Item>(_ resource: Resource, _ page: Page<Item>) -> Bool {
         shared.contains(resource) && page.isComplete
     }
 
@@ -228,7 +234,8 @@ struct Store: Sendable {
                 let isReadOnce = resource == .detail && demand.opened?.isReadOnce == true
                 let isRepeated = !demand.isPaused && !isReadOnce
                 let expiry = isRepeated ? scheduler.expiry(ofAnswerAt: sampledAt, interval: sample.interval) : nil
-                sample.isStale = slot.failures >= PollingLimits.missedRefreshes || expiry.map { $0 <= now } == true
+                let hasExpired = if let expiry { expiry <= now } else { false }
+                sample.isStale = slot.failures >= PollingLimits.missedRefreshes || hasExpired
                 if let expiry, expiry > now, demand.isOnScreen(resource) { expiries.append(expiry) }
             }
             // A missing object or permission does not make the endpoint stale.

@@ -35,7 +35,8 @@ struct ObjectQueue: Sendable {
     static func minBatchSize(roundTrip: Duration, queueCount: Int) -> Int? {
         guard roundTrip >= minBatchRoundTrip else { return nil }
         let filteringRoundTrips = Int(filteringTime * queueCount / roundTrip)
-        // A batch takes one round trip plus the filtering, so it must replace at least one more request than that.
+        // For example, filtering 2,000 queues takes 60 ms. With a round trip of 20 ms, a batch then takes as long as 4
+        // single requests, so it pays off from 5 queues.
         let batchRoundTrips = 1 + filteringRoundTrips
         return batchRoundTrips + 1
     }

@@ -154,10 +154,10 @@ struct Survey: Sendable {
         if let source { readAt[source] = now }
         guard source != nil || query == .alarms || objects.admitted.contains(query) else { return }
         if source == .queues, isDivided {
-            return tell(.failed(.queues, reason: "the nodes behind this address give conflicting answers"), at: now)
+            return record(.failed(.queues, reason: "the nodes behind this address give conflicting answers"), at: now)
         }
         let readings = answer.readings
-        for reading in readings { tell(reading, at: now) }
+        for reading in readings { record(reading, at: now) }
         objects.finish(query, with: readings)
     }
 
@@ -169,7 +169,7 @@ struct Survey: Sendable {
         guard !error.isTemporary else { return }
         // Other answers also show the state of the nodes, so this failure is reported with the next evaluation.
         guard let source = lists.first(where: { $0.value.query == query })?.key, source != .nodes else { return }
-        tell(.failed(source, reason: error.message), at: now)
+        record(.failed(source, reason: error.message), at: now)
     }
 
     /// Handles a failed request for one object. A request for a queue is retried until the broker answers or refuses
@@ -177,14 +177,15 @@ struct Survey: Sendable {
     private mutating func receive(_ error: EndpointError, to request: DetailRequest, at now: Duration) {
         if error.isTemporary { return objects.postpone(request, at: now) }
         if !error.isRefusal {
-            tell(.detailFailed(reason: error.reason), at: now)
+            record(.detailFailed(reason: error.reason), at: now)
             if case .queue = request { return objects.postpone(request, at: now) }
         }
         objects.finish(.object(request), with: [])
-        tell(.unanswered(request), at: now)
+        record(.unanswered(request), at: now)
     }
 
-    private mutating func tell(_ reading: Reading, at now: Duration) {
+    /// Passes a reading to the diagnosis, its observer and the aftermath, and notes whether it calls for an evaluation.
+    private mutating func record(_ reading: Reading, at now: Duration) {
         options.observer?(.record(reading, at: now / .seconds(1)))
         diagnosis.record(reading, at: now / .seconds(1))
         aftermath.take(reading, at: now / .seconds(1))
@@ -204,11 +205,8 @@ struct Survey: Sendable {
 
     /// Brings the problems of a state up to date with its figures.
     mutating func evaluate(_ state: inout MonitorState, _ scheduler: Scheduler, at now: Duration) {
-        tellOfCluster(state, at: now)
-        let overdueSources = state.isPaused ? overdue : Source.allCases.filter { isOverdue($0, scheduler, at: now) }
-        if overdueSources != exchange(&overdue, with: overdueSources) { tell(.overdue(overdueSources), at: now) }
-        let shownBacklogs = state.backlogs
-        if shownBacklogs != exchange(&backlogs, with: shownBacklogs) { tell(.backlogs(shownBacklogs), at: now) }
+        recordClusterChanges(state, at: now)
+        recordListChanges(state, scheduler, at: now)
         let nextTick = evaluatedAt.rounded(.down, to: tick) + tick
         let isDue = !state.isPaused && now >= min(nextEvaluation, nextTick)
         guard hasNews || isDue else { return }
@@ -219,6 +217,14 @@ struct Survey: Sendable {
         state.problems = diagnosis.log
         state.aftermath = aftermath.evaluate(state, at: now / .seconds(1))
         objects.replaceWaiting(by: diagnosis.requests, at: now)
+    }
+
+    /// Passes the overdue lists and the shown backlogs to the diagnosis, if they have changed.
+    private mutating func recordListChanges(_ state: MonitorState, _ scheduler: Scheduler, at now: Duration) {
+        let overdueSources = state.isPaused ? overdue : Source.allCases.filter { isOverdue($0, scheduler, at: now) }
+        if overdueSources != exchange(&overdue, with: overdueSources) { record(.overdue(overdueSources), at: now) }
+        let shownBacklogs = state.backlogs
+        if shownBacklogs != exchange(&backlogs, with: shownBacklogs) { record(.backlogs(shownBacklogs), at: now) }
     }
 
     private func isOverdue(_ source: Source, _ scheduler: Scheduler, at now: Duration) -> Bool {
@@ -237,19 +243,20 @@ struct Survey: Sendable {
     /// Tells the diagnosis what kind of broker this is. Call this before passing it any list.
     mutating func meet(_ broker: EndpointCapabilities, at now: Duration) {
         let newTraits = BrokerTraits(broker)
-        if newTraits != exchange(&traits, with: newTraits) { tell(.broker(newTraits), at: now) }
+        if newTraits != exchange(&traits, with: newTraits) { record(.broker(newTraits), at: now) }
     }
 
-    private mutating func tellOfCluster(_ state: MonitorState, at now: Duration) {
+    /// Passes the state of the connection and of the nodes to the diagnosis, if they have changed.
+    private mutating func recordClusterChanges(_ state: MonitorState, at now: Duration) {
         let failure = state.status == .connecting ? contactFailure : state.status.error?.message
-        if failure != exchange(&contactFailure, with: failure) { tell(.contact(failure: failure), at: now) }
+        if failure != exchange(&contactFailure, with: failure) { record(.contact(failure: failure), at: now) }
         let reports = state.nodeReports
         let error = state.nodes.error.flatMap { $0.isUnanswered ? nil : $0 }
         guard reports != nodes || error != nodesError else { return }
         nodes = reports
         nodesError = error
-        if let reports { tell(.nodes(reports), at: now) }
-        if let error { tell(.failed(.nodes, reason: error.message), at: now) }
+        if let reports { record(.nodes(reports), at: now) }
+        if let error { record(.failed(.nodes, reason: error.message), at: now) }
     }
 }
 

@@ -35,9 +35,33 @@ struct Unroutable: ProblemRule {
     /// Whether the publisher may announce things without caring whether anything subscribes to them.
     let mayBeIntended: Bool
 
+    private typealias Exchange = Observations.Tracked<ExchangeInfo>
+
+    /// The steady rise of a vhost's count of unroutable messages, and the exchanges that may cause it.
+    private struct Loss {
+        let vhost: Observations.Tracked<VhostInfo>
+        let counter: Timeline<Int>
+        /// Unroutable messages per second, averaged over ``window``.
+        let rate: Double
+        let window: Seconds
+        /// The worst first.
+        let suspects: [Suspect]
+
+        /// The part of ``rate`` that is dropped on purpose.
+        var intendedRate: Double { suspects.filter(\.isOptional).reduce(0) { $0 + $1.missing } }
+        /// The suspects whose messages must reach a queue.
+        var requiredSuspects: [Suspect] { suspects.filter { !$0.isOptional } }
+
+        /// The exchange that loses the most, if that is enough to blame it.
+        var worstSuspect: Suspect? {
+            let minMissing = Unroutable.blamedShare * (rate - intendedRate)
+            return requiredSuspects.first { $0.missing >= minMissing }
+        }
+    }
+
     /// An exchange that receives messages, and how many of them per second it does not route.
     private struct Suspect {
-        let exchange: Observations.Tracked<ExchangeInfo>
+        let exchange: Exchange
         let missing: Double
         let isOptional: Bool
     }
@@ -53,75 +77,102 @@ struct Unroutable: ProblemRule {
         let exchanges = facts.observed.exchanges.values.filter {
             $0.info.vhost.exact == name.exact && $0.history.last?.published ?? 0 > 0
         }
-        // The exchanges must have been listed twice to show which one is at fault.
+        guard isReadyToReport(on: exchanges, over: window, facts) else { return [] }
+        let loss = Loss(
+            vhost: vhost, counter: counter, rate: rate, window: window,
+            suspects: suspects(among: exchanges, over: window, facts))
+        guard showsInVhost(loss, exchanges: exchanges, facts) || showsInExchange(loss, facts) else { return [] }
+        return attribute(loss, facts)
+    }
+
+    /// Whether the exchanges have been listed twice, which shows the one at fault, or it is no use waiting for that.
+    private static func isReadyToReport(on exchanges: [Exchange], over window: Seconds, _ facts: Facts) -> Bool {
         let hasWaited = window > facts.periods.recent && facts.watched > facts.lag && !awaitsExchanges(facts)
         let exchangesListedOnce = exchanges.filter { $0.history.span == 0 }
         let mayBeOptional = exchangesListedOnce.contains { isOptional($0.info, facts) }
         let canReportUnattributed = hasWaited && !mayBeOptional
-        guard exchangesListedOnce.isEmpty || canReportUnattributed else { return [] }
+        return exchangesListedOnce.isEmpty || canReportUnattributed
+    }
+
+    /// The exchanges that have received messages in the window, those that route the fewest of them first.
+    private static func suspects(among exchanges: [Exchange], over window: Seconds, _ facts: Facts) -> [Suspect] {
         let activeExchanges = exchanges.filter { $0.history.map(\.published).change(over: window) > 0 }
         var suspects = activeExchanges.map {
             Suspect(exchange: $0, missing: $0.unrouted.rate(over: window), isOptional: isOptional($0.info, facts))
         }
         suspects.sort { ($0.missing, $0.exchange.info.id) > ($1.missing, $1.exchange.info.id) }
-        let intendedRate = suspects.filter(\.isOptional).reduce(0) { $0 + $1.missing }
-        let requiredSuspects = suspects.filter { !$0.isOptional }
-        let worstSuspect = requiredSuspects.first { $0.missing >= blamedShare * (rate - intendedRate) }
+        return suspects
+    }
+
+    /// Whether the vhost's counter shows more unroutable messages than are dropped on purpose.
+    private static func showsInVhost(_ loss: Loss, exchanges: [Exchange], _ facts: Facts) -> Bool {
         // The vhosts and the exchanges are read at different moments, which distorts their difference less over a
         // longer time. So the excess must also show over the longest available period.
-        let optionalExchanges = suspects.filter(\.isOptional).map(\.exchange)
-        let longestPeriod = min(optionalExchanges.map(\.history.span).min() ?? window, facts.periods.history)
-        let exceedsIntended = [window, longestPeriod].allSatisfy { period in
+        let optionalExchanges = loss.suspects.filter(\.isOptional).map(\.exchange)
+        let longestPeriod = min(optionalExchanges.map(\.history.span).min() ?? loss.window, facts.periods.history)
+        let exceedsIntended = [loss.window, longestPeriod].allSatisfy { period in
             let intendedRate = optionalExchanges.reduce(0) { $0 + $1.unrouted.rate(over: period) }
-            return counter.rate(over: period) > besideIntended.ofVhost * intendedRate
+            return loss.counter.rate(over: period) > besideIntended.ofVhost * intendedRate
         }
-        let hasUnintendedLoss = exceedsIntended && !requiredSuspects.isEmpty
-        let mayBeUnintended = intendedRate == 0 || hasUnintendedLoss
-        let showsInVhost = mayBeUnintended && !areAllIntended(counter, among: exchanges, facts)
-        let showsInExchange = worstSuspect.map { suspect in
-            losesSteadily(suspect, facts) && suspect.missing > besideIntended.ofExchange * intendedRate
-                && suspect.exchange.history.span >= facts.periods.recent
-        }
-        guard showsInVhost || showsInExchange == true else { return [] }
+        let hasUnintendedLoss = exceedsIntended && !loss.requiredSuspects.isEmpty
+        let mayBeUnintended = loss.intendedRate == 0 || hasUnintendedLoss
+        return mayBeUnintended && !areAllIntended(loss.counter, among: exchanges, facts)
+    }
 
-        let channels = facts.channels(in: name).filter { $0.history.map(\.unroutable).change(over: window) > 0 }
-        func detection(_ exchange: ExchangeInfo?, perSecond: Double, namesClients: Bool) -> Detection {
-            let bindings = exchange.flatMap { facts.routing?.exchanges[$0.id]?.bindings }
-            let cause = Self(
-                perSecond: perSecond, period: window,
-                isReturned: vhost.history.map(\.dropped).change(over: window) == 0,
-                clients: namesClients ? channels.compactMap { facts.client(of: $0.info) } : [],
-                hasBindings: exchange.map { $0.name.isEmpty || bindings?.isEmpty == false },
-                mayBeIntended: exchange?.type.map(subscriptionTypes.contains) ?? true)
-            let queues = (bindings ?? []).filter { $0.destinationType == .queue }.map {
-                BrokerObject.queue($0.destinationID)
-            }
-            return cause.detection(
-                cause.isReturned || cause.mayBeIntended ? .warning : .critical,
-                exchange.map { .exchange($0.id) } ?? BrokerObject(.vhost, name),
-                with: queues.filter { facts.isOpen(.silentPublisher, $0) },
-                lasted: counter.risingFor(atRate: rate, minGap: window / 2), chart: (.unroutable, counter))
-        }
-        // Each exchange is a problem of its own, so that muting one hides no other.
+    /// Whether the worst exchange's own counters show a loss that is not intended.
+    private static func showsInExchange(_ loss: Loss, _ facts: Facts) -> Bool {
+        guard let suspect = loss.worstSuspect else { return false }
+        return losesSteadily(suspect, facts) && suspect.missing > besideIntended.ofExchange * loss.intendedRate
+            && suspect.exchange.history.span >= facts.periods.recent
+    }
+
+    /// Blames the exchanges that lose messages, or else the vhost. Each exchange is a problem of its own, so that
+    /// muting one hides no other.
+    private static func attribute(_ loss: Loss, _ facts: Facts) -> [Detection] {
+        let requiredSuspects = loss.requiredSuspects
+        let worstSuspect = loss.worstSuspect
         let leakingSuspects = requiredSuspects.filter { suspect in
             suspect.exchange.info.id == worstSuspect?.exchange.info.id
                 || losesSteadily(suspect, facts)
         }
         guard leakingSuspects.count <= 1 else {
-            return leakingSuspects.map { detection($0.exchange.info, perSecond: $0.missing, namesClients: false) }
+            return leakingSuspects.map {
+                detection(of: loss, at: $0.exchange.info, perSecond: $0.missing, namesClients: false, facts)
+            }
         }
         let culprit = leakingSuspects.first ?? (requiredSuspects.count == 1 ? requiredSuspects[0] : nil)
-        return [
-            detection(
-                culprit?.exchange.info, perSecond: max(rate - intendedRate, culprit?.missing ?? 0), namesClients: true)
-        ]
+        let perSecond = max(loss.rate - loss.intendedRate, culprit?.missing ?? 0)
+        return [detection(of: loss, at: culprit?.exchange.info, perSecond: perSecond, namesClients: true, facts)]
+    }
+
+    private static func detection(
+        of loss: Loss, at exchange: ExchangeInfo?, perSecond: Double, namesClients: Bool, _ facts: Facts
+    ) -> Detection {
+        let name = loss.vhost.info.name
+        let window = loss.window
+        let channels = facts.channels(in: name).filter { $0.history.map(\.unroutable).change(over: window) > 0 }
+        let bindings = exchange.flatMap { facts.routing?.exchanges[$0.id]?.bindings }
+        let cause = Self(
+            perSecond: perSecond, period: window,
+            isReturned: loss.vhost.history.map(\.dropped).change(over: window) == 0,
+            clients: namesClients ? channels.compactMap { facts.client(of: $0.info) } : [],
+            hasBindings: exchange.map { $0.name.isEmpty || bindings?.isEmpty == false },
+            mayBeIntended: exchange?.type.map(subscriptionTypes.contains) ?? true)
+        let queues = (bindings ?? []).filter { $0.destinationType == .queue }.map {
+            BrokerObject.queue($0.destinationID)
+        }
+        return cause.detection(
+            cause.isReturned || cause.mayBeIntended ? .warning : .critical,
+            exchange.map { .exchange($0.id) } ?? BrokerObject(.vhost, name),
+            with: queues.filter { facts.isOpen(.silentPublisher, $0) },
+            lasted: loss.counter.risingFor(atRate: loss.rate, minGap: window / 2), chart: (.unroutable, loss.counter))
     }
 
     /// Whether the exchanges that may drop messages on purpose account for everything that a vhost has ever dropped.
     /// This compares totals rather than rates, because the vhost may show a burst before its exchanges do. That
     /// distorts the rates much more than the totals.
     private static func areAllIntended(
-        _ dropped: Timeline<Int>, among exchanges: [Observations.Tracked<ExchangeInfo>], _ facts: Facts
+        _ dropped: Timeline<Int>, among exchanges: [Exchange], _ facts: Facts
     ) -> Bool {
         // For other brokers, the total of a vhost begins with the first reading.
         guard facts.observed.broker?.isRabbitMQ == true else { return false }

@@ -40,21 +40,8 @@ struct ConnectionLeak: ProblemRule {
         guard let newestConnection = group.max(by: { $0.connectedAt ?? 0 < $1.connectedAt ?? 0 }),
             let oldestAge = ages.last
         else { return nil }
-        let names = Set(group.map(\.client.given))
-        let name =
-            names.count == 1
-            ? newestConnection.client.given : newestConnection.client.given.flatMap { NamePattern($0)?.text }
-        let subject = BrokerObject(
-            .connection, name ?? "\(newestConnection.user ?? "")@\(newestConnection.peerHost ?? "")",
-            in: newestConnection.vhost ?? "")
-        // A leak opens connections in each third of a window, whereas a pool opens them all at once.
-        let window = facts.periods.forTrends.first { window in
-            let hasOneInEachThird = (0..<3).allSatisfy { third in
-                ages.contains { Int(max(0, $0 - ages[0]) * 3 / window) == third }
-            }
-            let isStillOpening = ages[0] < window / 3 + facts.lag
-            return hasOneInEachThird && isStillOpening && oldestAge >= window
-        }
+        let subject = subject(of: group, newest: newestConnection)
+        let window = leakWindow(ages: ages, oldestAge: oldestAge, facts)
         guard window != nil || facts.isOpen(kind, subject) else { return nil }
         let span = window ?? facts.periods.trend
         let owners = newestConnection.user.map { [BrokerObject(.user, $0)] } ?? []
@@ -67,6 +54,29 @@ struct ConnectionLeak: ProblemRule {
         )
         .detection(
             .warning, subject, with: [Client(newestConnection).object] + owners + limitedVhosts, lasted: oldestAge)
+    }
+
+    /// Names a group after its clients' name or name pattern, or else after their user and host.
+    private static func subject(of group: [ConnectionInfo], newest newestConnection: ConnectionInfo) -> BrokerObject {
+        let names = Set(group.map(\.client.given))
+        let name =
+            names.count == 1
+            ? newestConnection.client.given : newestConnection.client.given.flatMap { NamePattern($0)?.text }
+        return BrokerObject(
+            .connection, name ?? "\(newestConnection.user ?? "")@\(newestConnection.peerHost ?? "")",
+            in: newestConnection.vhost ?? "")
+    }
+
+    /// The first window throughout which connections were opened; nil if there is none. `ages` is in ascending order.
+    private static func leakWindow(ages: [Seconds], oldestAge: Seconds, _ facts: Facts) -> Seconds? {
+        // A leak opens connections in each third of a window, whereas a pool opens them all at once.
+        facts.periods.forTrends.first { window in
+            let hasOneInEachThird = (0..<3).allSatisfy { third in
+                ages.contains { Int(max(0, $0 - ages[0]) * 3 / window) == third }
+            }
+            let isStillOpening = ages[0] < window / 3 + facts.lag
+            return hasOneInEachThird && isStillOpening && oldestAge >= window
+        }
     }
 
     var size: Double { perSecond }

@@ -22,20 +22,7 @@ struct QueueFull: ProblemRule {
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let limit = queue.reachedLimit, queue.role != .buffer else { return nil }
-            let unread = queue.history.map(\.unread)
-            // Also look for a single burst of overflow, which would not show as a steady rate.
-            let burstWindow = [facts.periods.recent, facts.patience, facts.periods.trend].first {
-                $0 <= queue.soundFor && unread.change(over: $0) > queue.unreadSlack(over: $0)
-            }
-            let burstRate = burstWindow.flatMap {
-                queue.published.change(over: $0) >= unread.change(over: $0) ? unread.rate(over: $0) : nil
-            }
-            // The queue's own counters do not include the dead letters that arrive.
-            let deadLetterRate =
-                queue.role == .deadLetters
-                ? queue.failingSources.compactMap { $0.discardRate ?? $0.unreadRate }.reduce(0, +) : 0
-            let overflowsWithDeadLetters = deadLetterRate > 0 && queue.ready.change(over: facts.periods.recent) == 0
-            let overflowRate = queue.unreadRate ?? burstRate ?? (overflowsWithDeadLetters ? deadLetterRate : nil)
+            let overflowRate = overflowRate(of: queue, facts)
             let fullFor = queue.ready.duration { Double($0) >= sameLengthShare * Double(queue.latest.ready) }
             let hasStayedFull = queue.latest.ready > 0 && fullFor >= facts.periods.recent
             guard overflowRate != nil || hasStayedFull else { return nil }
@@ -48,6 +35,24 @@ struct QueueFull: ProblemRule {
                 with: cause.refuses ? [] : cause.fate.objects(in: queue.id.vhost), lasted: fullFor,
                 chart: (.ready, queue.ready))
         }
+    }
+
+    /// The messages per second that a full queue loses or refuses; nil if no counter shows any.
+    private static func overflowRate(of queue: QueueFacts, _ facts: Facts) -> Double? {
+        let unread = queue.history.map(\.unread)
+        // Also look for a single burst of overflow, which would not show as a steady rate.
+        let burstWindow = [facts.periods.recent, facts.patience, facts.periods.trend].first {
+            $0 <= queue.soundFor && unread.change(over: $0) > queue.unreadSlack(over: $0)
+        }
+        let burstRate = burstWindow.flatMap {
+            queue.published.change(over: $0) >= unread.change(over: $0) ? unread.rate(over: $0) : nil
+        }
+        // The queue's own counters do not include the dead letters that arrive.
+        let deadLetterRate =
+            queue.role == .deadLetters
+            ? queue.failingSources.compactMap { $0.discardRate ?? $0.unreadRate }.reduce(0, +) : 0
+        let overflowsWithDeadLetters = deadLetterRate > 0 && queue.ready.change(over: facts.periods.recent) == 0
+        return queue.unreadRate ?? burstRate ?? (overflowsWithDeadLetters ? deadLetterRate : nil)
     }
 
     /// Whether the queue has a length limit of 1 and replaces its message. Such a queue is meant to hold only the

@@ -23,45 +23,56 @@ struct QueueLeak: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.observed.queues.families.compactMap { familyID, family in
-            let counts = family.sizes
-            guard let count = counts.last, count >= minQueues else { return nil }
-            let subject = BrokerObject.queue(familyID)
-            let rate = facts.leakRate(of: counts)
-            let isRandom = family.hasRandomNames
-            let mayBeAbandoned =
-                isRandom
-                && family.members.count { facts.observed.queues.consumerCount(of: $0) ?? 0 == 0 } >= minAbandoned
-            guard rate != nil || mayBeAbandoned || facts.isOpen(kind, subject) else { return nil }
-            let members = family.members.compactMap(facts.queue)
-            let consumedQueues = members.filter(\.hasConsumers)
-            let owners = Dictionary(
-                grouping: consumedQueues.flatMap { $0.record.consumers ?? [] }.compactMap {
-                    facts.client(of: $0.channelDetails, in: familyID.vhost)
-                },
-                by: \.connection)
-            // Blame the only connection that consumes these queues, or else the owner of an exclusive one.
-            let owner = owners.count == 1 ? owners.values.first?.first : exclusiveOwner(among: members, facts)
-            // One queue per client is normal. So is a queue that expires, or one that is not meant to be consumed.
-            let abandonedCount = members.count {
-                !$0.hasConsumers && $0.record.rules != nil && $0.rules.expires == nil && $0.role == .work
-            }
-            let isGrowing = rate != nil || facts.isOpen(kind, subject)
-            let isMostlyAbandoned = abandonedCount * 2 >= count
-            let hasFewOwners = isRandom && owners.count * queuesPerOwner <= consumedQueues.count
-            let isUnused = isMostlyAbandoned || hasFewOwners
-            let isPiling = isGrowing && isUnused
-            let hasPiledUp = isRandom && abandonedCount >= minAbandoned
-            guard isPiling || hasPiledUp else { return nil }
-            let vhost = BrokerObject(.vhost, familyID.vhost)
-            return Self(
-                pattern: familyID.name, queues: count, perSecond: rate ?? 0, withConsumers: consumedQueues.count,
-                client: owner
-            )
-            .detection(
-                .warning, subject,
-                with: [vhost] + (owner?.user.map { [BrokerObject(.user, $0)] } ?? []) + members.map(\.object),
-                lasted: counts.notFallenFor, chart: (.queues, counts))
+            detection(of: family, id: familyID, facts)
         }
+    }
+
+    /// Checks one group of similarly named queues.
+    private static func detection(of family: QueueTable.Family, id familyID: QueueID, _ facts: Facts) -> Detection? {
+        let counts = family.sizes
+        guard let count = counts.last, count >= minQueues else { return nil }
+        let subject = BrokerObject.queue(familyID)
+        let rate = facts.leakRate(of: counts)
+        let isRandom = family.hasRandomNames
+        let mayBeAbandoned =
+            isRandom
+            && family.members.count { facts.observed.queues.consumerCount(of: $0) ?? 0 == 0 } >= minAbandoned
+        guard rate != nil || mayBeAbandoned || facts.isOpen(kind, subject) else { return nil }
+        let members = family.members.compactMap(facts.queue)
+        let consumedQueues = members.filter(\.hasConsumers)
+        let owners = consumersByConnection(of: consumedQueues, in: familyID.vhost, facts)
+        // Blame the only connection that consumes these queues, or else the owner of an exclusive one.
+        let owner = owners.count == 1 ? owners.values.first?.first : exclusiveOwner(among: members, facts)
+        // One queue per client is normal. So is a queue that expires, or one that is not meant to be consumed.
+        let abandonedCount = members.count {
+            !$0.hasConsumers && $0.record.rules != nil && $0.rules.expires == nil && $0.role == .work
+        }
+        let isGrowing = rate != nil || facts.isOpen(kind, subject)
+        let isMostlyAbandoned = abandonedCount * 2 >= count
+        let hasFewOwners = isRandom && owners.count * queuesPerOwner <= consumedQueues.count
+        let isUnused = isMostlyAbandoned || hasFewOwners
+        let isPiling = isGrowing && isUnused
+        let hasPiledUp = isRandom && abandonedCount >= minAbandoned
+        guard isPiling || hasPiledUp else { return nil }
+        let vhost = BrokerObject(.vhost, familyID.vhost)
+        return Self(
+            pattern: familyID.name, queues: count, perSecond: rate ?? 0, withConsumers: consumedQueues.count,
+            client: owner
+        )
+        .detection(
+            .warning, subject,
+            with: [vhost] + (owner?.user.map { [BrokerObject(.user, $0)] } ?? []) + members.map(\.object),
+            lasted: counts.notFallenFor, chart: (.queues, counts))
+    }
+
+    private static func consumersByConnection(of consumedQueues: [QueueFacts], in vhost: String, _ facts: Facts)
+        -> [String: [Client]]
+    {
+        Dictionary(
+            grouping: consumedQueues.flatMap { $0.record.consumers ?? [] }.compactMap {
+                facts.client(of: $0.channelDetails, in: vhost)
+            },
+            by: \.connection)
     }
 
     private static func exclusiveOwner(among queues: [QueueFacts], _ facts: Facts) -> Client? {

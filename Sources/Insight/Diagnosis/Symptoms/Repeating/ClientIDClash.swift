@@ -21,16 +21,7 @@ struct ClientIDClash: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         let clashingDevices = facts.observed.devices.values.filter { info, connectedAt in
-            let isOpen =
-                facts.problem(kind, of: BrokerObject(.user, info.user ?? ""))?.objects.contains(Client(info).object)
-                == true
-            let sinceLastConnection = facts.now - connectedAt.end + connectedAt.unchangedFor
-            guard sinceLastConnection < (isOpen ? facts.periods.trend : facts.patience) else { return false }
-            // The readings miss many connections, but some of those that they catch follow each other closely.
-            let times = connectedAt.values(from: facts.scaled(period)).map(Seconds.init(milliseconds:))
-            let quickReconnections = zip(times, times.dropFirst()).count { $1 - $0 <= facts.periods.recent }
-            let keepsReconnecting = times.count >= minConnections && quickReconnections >= minQuickConnections
-            return isOpen || keepsReconnecting
+            isClashing(info, connectedAt: connectedAt, facts)
         }
         return Dictionary(grouping: clashingDevices) { [$0.info.vhost, $0.info.user] }.values.map { devices in
             let clients = devices.map { Client($0.info) }.sorted { $0.name < $1.name }
@@ -39,6 +30,19 @@ struct ClientIDClash: ProblemRule {
                 with: clients.map(\.object) + [BrokerObject(.vhost, clients[0].vhost)],
                 lasted: devices.map { $0.connectedAt.risingFor(gap: facts.patience) }.max() ?? 0)
         }
+    }
+
+    /// Whether a device keeps reconnecting, or is already reported and has reconnected lately.
+    private static func isClashing(_ info: ConnectionInfo, connectedAt: Timeline<Int>, _ facts: Facts) -> Bool {
+        let reportedObjects = facts.problem(kind, of: BrokerObject(.user, info.user ?? ""))?.objects ?? []
+        let isOpen = reportedObjects.contains(Client(info).object)
+        let sinceLastConnection = facts.now - connectedAt.end + connectedAt.unchangedFor
+        guard sinceLastConnection < (isOpen ? facts.periods.trend : facts.patience) else { return false }
+        // The readings miss many connections, but some of those that they catch follow each other closely.
+        let times = connectedAt.values(from: facts.scaled(period)).map(Seconds.init(milliseconds:))
+        let quickReconnections = zip(times, times.dropFirst()).count { $1 - $0 <= facts.periods.recent }
+        let keepsReconnecting = times.count >= minConnections && quickReconnections >= minQuickConnections
+        return isOpen || keepsReconnecting
     }
 
     /// The clients whose connections were new at the last reading. After the first readings, this includes only clients

@@ -36,16 +36,7 @@ struct ConnectionChurn: ProblemRule {
         else {
             return userDetections
         }
-        // No reading catches a connection that lasts milliseconds, but its messages appear in its vhost's statistics.
-        // The lists are read at different moments, so their difference proves something only over a long period.
-        let suspects = facts.observed.vhosts.keys.sorted().compactMap { vhost -> (name: String, rate: Double)? in
-            guard let (listedRate, unlistedRate) = publishes(in: vhost.wrappedValue, over: facts.periods.trend, facts),
-                facts.watched >= facts.periods.trend
-            else { return nil }
-            let matchesConnectionRate = unlistedRate >= rate / 2
-            let dominatesVhost = unlistedRate > 2 * listedRate
-            return matchesConnectionRate && dominatesVhost ? (vhost.wrappedValue, unlistedRate) : nil
-        }
+        let suspects = vhostsWithUnlistedPublishers(connectionRate: rate, facts)
         guard let vhost = suspects.max(by: { $0.rate < $1.rate }) else {
             let anonymous = Self(clientName: nil, brokerPerSecond: rate, publishesPerSecond: nil)
             return userDetections.isEmpty
@@ -55,6 +46,22 @@ struct ConnectionChurn: ProblemRule {
         return userDetections + [
             cause.detection(.warning, BrokerObject(.vhost, vhost.name), lasted: facts.periods.trend)
         ]
+    }
+
+    /// The vhosts whose publishes mostly come from no listed channel, with the rate of those publishes.
+    private static func vhostsWithUnlistedPublishers(connectionRate rate: Double, _ facts: Facts) -> [(
+        name: String, rate: Double
+    )] {
+        // No reading catches a connection that lasts milliseconds, but its messages appear in its vhost's statistics.
+        // The lists are read at different moments, so their difference proves something only over a long period.
+        facts.observed.vhosts.keys.sorted().compactMap { vhost -> (name: String, rate: Double)? in
+            guard let (listedRate, unlistedRate) = publishes(in: vhost.wrappedValue, over: facts.periods.trend, facts),
+                facts.watched >= facts.periods.trend
+            else { return nil }
+            let matchesConnectionRate = unlistedRate >= rate / 2
+            let dominatesVhost = unlistedRate > 2 * listedRate
+            return matchesConnectionRate && dominatesVhost ? (vhost.wrappedValue, unlistedRate) : nil
+        }
     }
 
     /// The users whose short-lived connections were caught in enough of the recent readings.

@@ -52,7 +52,6 @@ struct Retries: Sendable {
     }
 
     private static func loops(of queue: QueueFacts) -> [Loop] {
-        let facts = queue.facts
         if queue.delaysRetries, queue.latest.keptBack > 0 {
             let delay = queue.rules["delayed-retry-max"]?.integerValue ?? queue.rules["delayed-retry-min"]?.integerValue
             let loop = Loop(
@@ -61,9 +60,14 @@ struct Retries: Sendable {
                 finished: queue.settled, delay: Seconds(milliseconds: delay ?? 0))
             return [loop]
         }
+        return delayQueueLoops(of: queue) + schedulingLoops(of: queue)
+    }
+
+    private static func delayQueueLoops(of queue: QueueFacts) -> [Loop] {
+        let facts = queue.facts
         // A consumer may reject into a delay queue, or publish there itself and acknowledge the original.
         let delayQueues = (facts.deadLetterSources[queue.id] ?? []).filter { $0.role == .delay && $0.latest.ready > 0 }
-        let delayLoops = delayQueues.compactMap { retry -> Loop? in
+        return delayQueues.compactMap { retry -> Loop? in
             let isRejected = queue.deadLetterTargets.contains { $0.id == retry.id }
             guard isRejected || Purpose.retryQueue.matches(retry.id.name) else { return nil }
             return Loop(
@@ -72,16 +76,19 @@ struct Retries: Sendable {
                 finished: queue.settled.subtracting(retry.published),
                 delay: Seconds(milliseconds: retry.rules.messageTTL ?? 0))
         }
+    }
+
+    private static func schedulingLoops(of queue: QueueFacts) -> [Loop] {
+        let facts = queue.facts
         // A worker that holds the retries itself publishes each one again when it is due.
         let schedulingQueues = FrameworkProfile.schedulingQueues(of: queue.id.name).compactMap {
             facts.queue(QueueID(vhost: queue.id.vhost, name: $0))
         }
-        let schedulingLoops = schedulingQueues.filter { $0.latest.total > 0 }.map { retry in
+        return schedulingQueues.filter { $0.latest.total > 0 }.map { retry in
             Loop(
                 retryQueue: retry, waiting: retry.total, failures: retry.published,
                 fresh: queue.published.subtracting(retry.settled), finished: queue.settled.subtracting(retry.published))
         }
-        return delayLoops + schedulingLoops
     }
 
     private init?(_ loop: Loop, of queue: QueueFacts, wasRetrying: Bool) {
@@ -97,17 +104,9 @@ struct Retries: Sendable {
         isBounded = loop.retryQueue?.holdsScheduledTasks == true
 
         if isBounded {
-            // Tasks that were merely scheduled also wait there. They are retries only if nearly every new task ends up
-            // there.
-            let failsAlways = Double(failureCount) >= Self.totalFailure.share * Double(failureCount + finishedCount)
-            let hasAttempts =
-                failureCount >= Self.totalFailure.attempts * newCount
-                && newCount * 2 >= loop.waiting.change(over: period)
-            guard failsAlways, hasAttempts, isGrowing || wasRetrying else { return nil }
+            guard Self.failsNearlyAlways(loop, over: period), isGrowing || wasRetrying else { return nil }
         } else {
-            let traffic = loop.fresh.thirds(over: period) ?? []
-            let hasSteadyTraffic = Double(traffic.last ?? 0) <= Self.maxTrafficRise * Double(traffic.first ?? 0)
-            let pilesUp = isGrowing && hasSteadyTraffic
+            let pilesUp = isGrowing && Self.hasSteadyTraffic(loop, over: period)
             // Messages that are given up after a few attempts do not trigger this, because each of them also counts
             // once as new or finished.
             let isCircling = failureCount >= Self.circlingFactor * max(newCount, finishedCount, 1)
@@ -124,6 +123,22 @@ struct Retries: Sendable {
         failuresPerSecond = loop.failures.rate(over: period)
         successesPerSecond = max(0, loop.finished.rate(over: period))
         seconds = loop.failures.risingFor(gap: period / 3)
+    }
+
+    /// Whether nearly every new task ends up in the retry queue. Otherwise the tasks there may merely be scheduled.
+    private static func failsNearlyAlways(_ loop: Loop, over period: Seconds) -> Bool {
+        let failureCount = loop.failures.change(over: period)
+        let newCount = max(loop.fresh.change(over: period), 0)
+        let finishedCount = max(loop.finished.change(over: period), 0)
+        let failsAlways = Double(failureCount) >= totalFailure.share * Double(failureCount + finishedCount)
+        let hasAttempts =
+            failureCount >= totalFailure.attempts * newCount && newCount * 2 >= loop.waiting.change(over: period)
+        return failsAlways && hasAttempts
+    }
+
+    private static func hasSteadyTraffic(_ loop: Loop, over period: Seconds) -> Bool {
+        let traffic = loop.fresh.thirds(over: period) ?? []
+        return Double(traffic.last ?? 0) <= Self.maxTrafficRise * Double(traffic.first ?? 0)
     }
 
     private static func isGrowing(_ waiting: Timeline<Int>, to count: Int, over period: Seconds) -> Bool {

@@ -89,25 +89,25 @@ struct DeadLettersArriving: ProblemRule {
         let sources = queue.failingSources
         let provenOrigins = sources.compactMap { source -> (rate: Double, origin: Origin)? in
             guard let lossRate = source.discardRate ?? source.unreadRate else { return nil }
-            let reason: Origin.Reason =
-                if source.discardRate != nil {
-                    .rejected
-                } else if source.reachedLimit != nil {
-                    .overflowed
-                } else {
-                    .expired
-                }
+            let reason = lossReason(of: source)
             return (
                 lossRate, Origin(queue: source.id.name, reason: reason, share: share(min(lossRate, rate), of: source))
             )
         }
         if !provenOrigins.isEmpty { return provenOrigins.sorted { $0.rate > $1.rate }.map(\.origin) }
-        // Remove the last word of the name, so that `orders.error` suggests `orders`.
-        let stem = queue.id.name.lastIndex { !$0.isLetter }.map { String(queue.id.name[..<$0]) }
-        let guessedSource =
-            sources.count == 1
-            ? sources[0] : stem.flatMap { queue.facts.queue(QueueID(vhost: queue.id.vhost, name: $0)) }
+        let guessedSource = sources.count == 1 ? sources[0] : sourceGuessedFromName(of: queue)
         return guessedSource.map { [Origin(queue: $0.id.name, reason: nil, share: share(rate, of: $0))] } ?? []
+    }
+
+    private static func lossReason(of source: QueueFacts) -> Origin.Reason {
+        if source.discardRate != nil { return .rejected }
+        return source.reachedLimit != nil ? .overflowed : .expired
+    }
+
+    /// The queue whose name lacks the last word of this one: `orders.error` suggests `orders`.
+    private static func sourceGuessedFromName(of queue: QueueFacts) -> QueueFacts? {
+        guard let separator = queue.id.name.lastIndex(where: { !$0.isLetter }) else { return nil }
+        return queue.facts.queue(QueueID(vhost: queue.id.vhost, name: String(queue.id.name[..<separator])))
     }
 
     var size: Double { perSecond }

@@ -23,7 +23,7 @@ struct Holder: Sendable {
         let facts = queue.facts
         let knownClients = earlier.compactMap(\.client)
         let longStalls = queue.stalls.filter { stall in
-            let isKnown = stall.consumer.client.map(knownClients.contains) == true
+            let isKnown = knownClients.contains { $0 == stall.consumer.client }
             // A worker may hold scheduled tasks for any length of time, so count only the time during which other
             // messages were waiting.
             let seconds =
@@ -49,21 +49,26 @@ struct Holder: Sendable {
         // take.
         var limit = max(
             queue.holdsScheduledTasks ? facts.periods.trend : facts.patience, Habit.jobMargin * queue.usualHold)
-        let hasRoom = stall.consumer.prefetch.map { stall.held < $0 } == true
+        let hasRoom = if let prefetch = stall.consumer.prefetch { stall.held < prefetch } else { false }
         if hasRoom, stall.held > 1, queue.delivered.unchangedFor < facts.patience {
             limit = max(limit, facts.scaled(batchTime))
         }
         if hasRoom, queue.isOnFirstJobs { limit = max(limit, facts.scaled(firstJobTime)) }
-        // Jobs may take longer than the broker keeps samples. In that case, estimate their length from the connection's
-        // age.
-        if stall.held == 1, let channel = stall.consumer.channel, let finishedJobs = channel.last?.settled,
-            finishedJobs > 0,
-            channel.value(ago: channel.span)?.settled == finishedJobs, let client = stall.consumer.client,
-            let age = facts.observed.connections[client.connection].flatMap({ facts.age(of: $0.info) })
-        {
-            limit = max(limit, Habit.jobMargin * (age - stall.seconds) / Double(finishedJobs))
-        }
+        if let jobLimit = limitFromConnectionAge(of: stall, facts) { limit = max(limit, jobLimit) }
         return limit
+    }
+
+    /// The time allowed for jobs that take longer than the broker keeps samples. Their length is estimated from the
+    /// connection's age. Nil for any other consumer.
+    private static func limitFromConnectionAge(of stall: QueueFacts.Stall, _ facts: Facts) -> Seconds? {
+        guard stall.held == 1, let channel = stall.consumer.channel, let finishedJobs = channel.last?.settled,
+            finishedJobs > 0
+        else { return nil }
+        let hasFinishedNoneLately = channel.value(ago: channel.span)?.settled == finishedJobs
+        guard hasFinishedNoneLately, let client = stall.consumer.client,
+            let connection = facts.observed.connections[client.connection], let age = facts.age(of: connection.info)
+        else { return nil }
+        return Habit.jobMargin * (age - stall.seconds) / Double(finishedJobs)
     }
 }
 

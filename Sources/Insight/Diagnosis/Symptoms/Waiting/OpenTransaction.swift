@@ -53,7 +53,9 @@ struct OpenTransaction: ProblemRule {
     var clients: [Client] { [client] }
 
     var summary: String {
-        let parts = [(publishes, "message"), (acks, "ack")].filter { $0.0 > 0 }.map { $0.counting($1) }
+        let parts = [(count: publishes, noun: "message"), (count: acks, noun: "ack")].filter { $0.count > 0 }.map {
+            $0.count.counting($0.noun)
+        }
         return "does not commit its transaction, which holds \(parts.listed)"
     }
 

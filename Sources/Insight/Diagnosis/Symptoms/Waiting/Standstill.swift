@@ -22,13 +22,7 @@ struct Standstill: Sendable {
         let (idleFor, usualPause) = Self.idleTime(of: queue, progress: progress)
         let redeliveredBefore = earlier?.redeliveredBefore ?? queue.history.value(ago: idleFor)?.redelivered ?? 0
 
-        let hasPolledOnce = queue.latest.emptyPolls > 0 && queue.record.consumedAt == nil && usualPause == 0
-        // A client that holds a message from `basic.get` is not listed as a consumer, so `Holder` cannot judge it and
-        // this rule must.
-        let isHeldByPoller = !queue.hasConsumers && queue.latest.unacked > 0
-        let minIdle = facts.scaled(hasPolledOnce || isHeldByPoller ? Self.firstPollingPause : Self.minTime)
-        let usualJob = isHeldByPoller ? queue.history.usualHold : 0
-        let isOverdue = idleFor >= max(minIdle, Habit.pauseMargin * usualPause, Habit.jobMargin * usualJob)
+        let isOverdue = idleFor >= Self.allowedPause(of: queue, usualPause: usualPause)
         // A consumer that holds a message on its first delivery may just be running a long job. `Holder` judges that
         // case.
         let isFirstAttempt =
@@ -38,7 +32,7 @@ struct Standstill: Sendable {
             queue.hasConsumers && facts.now - (queue.record.unconsumedAt ?? -.infinity) < facts.patience
             && queue.latest.redelivered <= redeliveredBefore
         let isNewStandstill = isOverdue && !isFirstAttempt && !hasNewConsumer
-        let isOngoing = earlier != nil && Self.goesOn(in: queue, progress: progress)
+        let isOngoing = earlier != nil && Self.isOngoing(in: queue, progress: progress)
         guard isNewStandstill || isOngoing else { return nil }
 
         seconds = max(idleFor, earlier.map { $0.seconds + facts.now - $0.observedAt } ?? 0)
@@ -47,6 +41,17 @@ struct Standstill: Sendable {
         isAlarm = isMeantToMove || isFed || earlier?.isAlarm == true
         self.redeliveredBefore = redeliveredBefore
         observedAt = facts.now
+    }
+
+    /// For how long the queue may make no progress before that is a standstill.
+    private static func allowedPause(of queue: QueueFacts, usualPause: Seconds) -> Seconds {
+        let hasPolledOnce = queue.latest.emptyPolls > 0 && queue.record.consumedAt == nil && usualPause == 0
+        // A client that holds a message from `basic.get` is not listed as a consumer, so `Holder` cannot judge it and
+        // this rule must.
+        let isHeldByPoller = !queue.hasConsumers && queue.latest.unacked > 0
+        let minIdle = queue.facts.scaled(hasPolledOnce || isHeldByPoller ? Self.firstPollingPause : Self.minTime)
+        let usualJob = isHeldByPoller ? queue.history.usualHold : 0
+        return max(minIdle, Habit.pauseMargin * usualPause, Habit.jobMargin * usualJob)
     }
 
     /// How often messages were delivered again during the standstill.
@@ -75,7 +80,7 @@ struct Standstill: Sendable {
     }
 
     /// Whether a known standstill continues. Browsing the queue does not end it, because that finishes no message.
-    private static func goesOn(in queue: QueueFacts, progress: Timeline<Int>) -> Bool {
+    private static func isOngoing(in queue: QueueFacts, progress: Timeline<Int>) -> Bool {
         let patience = queue.facts.patience
         guard queue.hasConsumers else { return queue.latest.ready > 0 && queue.settled.change(over: patience) == 0 }
         let hasUncountedConsumer = queue.record.consumers?.contains { !$0.isCounted } == true

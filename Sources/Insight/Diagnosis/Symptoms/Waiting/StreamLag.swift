@@ -27,25 +27,29 @@ struct StreamLag: ProblemRule {
                 client: facts.client(of: reader.connection, in: reader.queue.vhost), lag: lags.last ?? 0,
                 growthPerSecond: lags.rate(over: facts.patience),
                 retained: facts.observed.queues[reader.queue]?.latest?.total)
-            // A reader that is far behind has been falling behind since before it was first seen, so a short window can
-            // be enough.
-            let windows = [min(lags.span, facts.periods.recent), facts.patience, facts.periods.trend].filter {
-                $0 >= facts.lag
-            }
-            // The statistics may repeat a sample, so a few samples prove growth only if the reader's offset has not
-            // moved.
             let offsetUnchangedFor = reader.offset == nil ? 0 : offsets.unchangedFor
-            let isGrowing = windows.contains { window in
-                let growth = offsetUnchangedFor >= window ? lags.change(over: window) : lags.growth(over: window)
-                guard let growth, growth > 0 else { return false }
-                let hasGrownForLong = Double(cause.lag) * window > Double(growth) * facts.periods.trend
-                return window >= facts.periods.trend || hasGrownForLong
-            }
+            let isGrowing = isGrowing(lags, offsetUnchangedFor: offsetUnchangedFor, facts)
             let isOngoing = facts.isOpen(kind, subject) && lags.change(over: facts.patience) >= 0
             let isOvertaken = cause.isOvertaken && lags.span >= facts.lag
             guard cause.lag >= minLag, isGrowing || isOngoing || isOvertaken else { return nil }
             return cause.detection(
                 cause.isOvertaken ? .critical : .warning, subject, lasted: lags.notFallenFor, chart: (.lag, lags))
+        }
+    }
+
+    private static func isGrowing(_ lags: Timeline<Int>, offsetUnchangedFor: Seconds, _ facts: Facts) -> Bool {
+        // A reader that is far behind has been falling behind since before it was first seen, so a short window can
+        // be enough.
+        let windows = [min(lags.span, facts.periods.recent), facts.patience, facts.periods.trend].filter {
+            $0 >= facts.lag
+        }
+        // The statistics may repeat a sample, so a few samples prove growth only if the reader's offset has not
+        // moved.
+        return windows.contains { window in
+            let growth = offsetUnchangedFor >= window ? lags.change(over: window) : lags.growth(over: window)
+            guard let growth, growth > 0 else { return false }
+            let hasGrownForLong = Double(lags.last ?? 0) * window > Double(growth) * facts.periods.trend
+            return window >= facts.periods.trend || hasGrownForLong
         }
     }
 
