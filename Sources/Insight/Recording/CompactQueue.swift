@@ -48,14 +48,18 @@ struct CompactQueue: Sendable {
                     figures += [counter.map { Double($0.value) }, rounded(counter?.rate)]
                 }
             }
-            let countWithoutTrailingNils = figures.lastIndex { $0 != nil }.map { $0 + 1 } ?? 0
-            figures = Array(figures.prefix(countWithoutTrailingNils))
+            figures = withoutTrailingNils(figures)
             guard let earlierRecord = earlierByID[queue.id], earlierRecord.shape.queue.fields == otherFields else {
                 return CompactQueue(shape: Shape(QueueInfo(otherFields)), figures: figures)
             }
             return earlierRecord.figures == figures
                 ? earlierRecord : CompactQueue(shape: earlierRecord.shape, figures: figures)
         }
+    }
+
+    private static func withoutTrailingNils(_ figures: [Double?]) -> [Double?] {
+        guard let lastKnownIndex = figures.lastIndex(where: { $0 != nil }) else { return [] }
+        return Array(figures[...lastKnownIndex])
     }
 
     /// Expands compact queues again.

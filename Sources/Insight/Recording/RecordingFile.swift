@@ -64,19 +64,21 @@ package final class RecordingWriter: @unchecked Sendable {
     package func close() { if let file = file.take() { gzclose(file) } }
 
     private func write(_ line: some Encodable) throws(RecordingError) {
-        func stop(_ reason: String) -> RecordingError {
+        func closeWithError(_ reason: String) -> RecordingError {
             close()
             return RecordingError(description: "the recording to \(path) has ended: \(reason)")
         }
         let json = JSONEncoder()
         // The same order in every line lets gzip find the repeats.
         json.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        guard let data = try? json.encode(line) + [UInt8(ascii: "\n")] else { throw stop("a value is not a number") }
+        guard let data = try? json.encode(line) + [UInt8(ascii: "\n")] else {
+            throw closeWithError("a value is not a number")
+        }
         let bytesWritten = data.withUnsafeBytes { gzwrite(file, $0.baseAddress, UInt32(clamping: $0.count)) }
         guard bytesWritten == data.count, gzflush(file, Z_SYNC_FLUSH) == Z_OK else {
-            throw stop(String(cString: strerror(errno)))
+            throw closeWithError(String(cString: strerror(errno)))
         }
-        if gzoffset(file) >= limit { throw stop("it has reached its limit of \(Figures.bytes(limit))") }
+        if gzoffset(file) >= limit { throw closeWithError("it has reached its limit of \(Figures.bytes(limit))") }
     }
 }
 
@@ -102,11 +104,8 @@ package struct Recording: Sendable {
         isCutOff = try Self.readLines(path) { line throws(RecordingError) in
             lineNumber += 1
             guard head != nil else {
-                head = try? JSONDecoder().decode(RecordingLine.Head.self, from: line)
-                guard let head, head.format == RecordingLine.Head.format else { throw notARecording }
-                if head.version > RecordingLine.Head.version {
-                    throw RecordingError(description: "\(path) has version \(head.version); it requires a newer Warren")
-                }
+                head = try Self.decodeHead(line, of: path)
+                guard head != nil else { throw notARecording }
                 return
             }
             guard let decodedLine = try? JSONDecoder().decode(RecordingLine.self, from: line) else {
@@ -122,6 +121,18 @@ package struct Recording: Sendable {
         broker = head.broker
         past = StateHistory(decoder.moments)
         events = decoder.events
+    }
+
+    /// Decodes the first line of a file; nil if it is not the head of a recording.
+    /// - Throws: If the recording has a newer version.
+    private static func decodeHead(_ line: Data, of path: String) throws(RecordingError) -> RecordingLine.Head? {
+        guard let head = try? JSONDecoder().decode(RecordingLine.Head.self, from: line),
+            head.format == RecordingLine.Head.format
+        else { return nil }
+        if head.version > RecordingLine.Head.version {
+            throw RecordingError(description: "\(path) has version \(head.version); it requires a newer Warren")
+        }
+        return head
     }
 
     /// Calls `handleLine` with each complete line, and returns whether the file is truncated.
@@ -146,6 +157,13 @@ package struct Recording: Sendable {
                 throw RecordingError(description: "\(path) is not a Warren recording")
             }
         }
+        let isCutOff = try endedInCompressedData(file, path: path)
+        return isCutOff || !line.isEmpty
+    }
+
+    /// Whether reading stopped in the middle of the compressed data.
+    /// - Throws: If it stopped because of a read error or invalid data.
+    private static func endedInCompressedData(_ file: gzFile, path: String) throws(RecordingError) -> Bool {
         var code = Z_OK
         gzerror(file, &code)
         if code == Z_ERRNO {
@@ -155,6 +173,6 @@ package struct Recording: Sendable {
         guard code == Z_OK || code == Z_BUF_ERROR else {
             throw RecordingError(description: "\(path) is damaged: its compressed data is not valid")
         }
-        return code == Z_BUF_ERROR || !line.isEmpty
+        return code == Z_BUF_ERROR
     }
 }

@@ -120,10 +120,8 @@ struct RecordingEncoder {
         line.cluster = changed(\.cluster.nodes)
         line.sides = changed(\.cluster.sides)
         let previousTime = previousState?.time.wholeMilliseconds ?? 0
-        line.signals = state.signals.filter { signal in
-            let isNew = previousState?.signals.contains(signal) != true
-            return isNew && signal.to >= previousTime
-        }
+        let previousSignals = previousState?.signals ?? []
+        line.signals = state.signals.filter { !previousSignals.contains($0) && $0.to >= previousTime }
         line.probe = changed(\.probe) ?? nil
         line.depthsAt = state.depthsReadAt?.wholeMilliseconds
         line.timeline = moment.timeline
@@ -201,6 +199,20 @@ struct RecordingDecoder {
         state.isRecorded = true
         state.time = max(state.time, Duration(recorded: line.time))
         line.source?.apply(to: &state)
+        applyLists(of: line)
+        applyProblems(of: line)
+        state.probe = line.probe ?? state.probe
+        state.aftermath = line.aftermath ?? state.aftermath
+        applyCluster(of: line)
+        state.depthsReadAt = line.depthsAt.map(Duration.init(recorded:))
+        state.watched = timeline.queues.map { QueueID(vhost: $0.vhost, name: $0.name) }
+        state.timeline.sampledAt = state.time
+        state.detail.error = .notRecorded
+        let queues = applyQueues(of: line)
+        moments.append(Moment(state: state, queues: queues, timeline: timeline))
+    }
+
+    private mutating func applyLists(of line: RecordingLine) {
         func update<Value>(_ part: RecordingLine.Part<Value>?, _ path: WritableKeyPath<MonitorState, Sample<Value>>) {
             if let part { state[keyPath: path] = part.sample }
         }
@@ -211,6 +223,10 @@ struct RecordingDecoder {
         update(line.connections, \.connections)
         update(line.faults, \.faults)
         update(line.leadership, \.leadership)
+        if let wiring = line.wiring { state.wiring = wiring.sample }
+    }
+
+    private mutating func applyProblems(of line: RecordingLine) {
         // Earlier versions of Warren did not record problems. For such a file, derive them from the nodes.
         hasProblems = hasProblems || line.problems != nil
         if let problems = line.problems {
@@ -218,28 +234,28 @@ struct RecordingDecoder {
         } else if !hasProblems {
             state.problems = ProblemLog(nodes: state.nodes.value ?? [], at: state.time / .seconds(1))
         }
-        if let wiring = line.wiring { state.wiring = wiring.sample }
-        state.probe = line.probe ?? state.probe
-        state.aftermath = line.aftermath ?? state.aftermath
+    }
+
+    private mutating func applyCluster(of line: RecordingLine) {
         let nodes = line.cluster ?? state.cluster.nodes
         state.clusterLog.cluster = line.network ?? state.cluster
         state.clusterLog.cluster.nodes = nodes
         // A damaged file may have links that do not have exactly two ends.
         state.clusterLog.cluster.cutLinks.removeAll { $0.between.count != 2 }
         state.clusterLog.cluster.unconfirmedLinks.removeAll { $0.count != 2 }
-        state.depthsReadAt = line.depthsAt.map(Duration.init(recorded:))
         let precision = line.precision ?? state.clusterLog.precision
         state.clusterLog.precision = min(max(precision, Self.precisionRange.lowerBound), Self.precisionRange.upperBound)
-        state.watched = timeline.queues.map { QueueID(vhost: $0.vhost, name: $0.name) }
-        state.timeline.sampledAt = state.time
-        state.detail.error = .notRecorded
+    }
+
+    /// Applies the line's changes to the queues, and returns all queues in their listed order.
+    private mutating func applyQueues(of line: RecordingLine) -> [CompactQueue] {
         if let page = line.queues {
             order = page.value?.items ?? []
             state.queues = page.sample.map { $0.with([]) }
         }
         let previousRows = rows
         rows = [:]
-        let queues = order.compactMap { number -> CompactQueue? in
+        return order.compactMap { number -> CompactQueue? in
             guard rows[number] == nil,
                 let shape = line.shapes?[number].map(CompactQueue.Shape.init) ?? previousRows[number]?.shape
             else { return nil }
@@ -247,7 +263,6 @@ struct RecordingDecoder {
                 shape: shape, figures: line.figures?[number] ?? previousRows[number]?.figures ?? [])
             return rows[number]
         }
-        moments.append(Moment(state: state, queues: queues, timeline: timeline))
     }
 }
 

@@ -76,7 +76,9 @@ package struct StateHistory: Sendable {
         guard state.overview.sampledAt != nil || !state.cluster.nodes.isEmpty else { return }
         let previousState = pendingState ?? moments.last?.state
         let hasClusterChanged =
-            previousState.map { $0.cluster.nodes != state.cluster.nodes || $0.status != state.status } == true
+            if let previousState {
+                previousState.cluster.nodes != state.cluster.nodes || previousState.status != state.status
+            } else { false }
         let hasNewEvent = state.clusterLog.events.last != (pendingState?.clusterLog ?? lastClusterLog).events.last
         let isChange = hasClusterChanged || hasNewEvent
         let isNewRefresh = previousState?.overview.sampledAt != state.overview.sampledAt
@@ -96,6 +98,16 @@ package struct StateHistory: Sendable {
         let queues = items == lastQueues ? earlierQueues : CompactQueue.all(of: items, after: earlierQueues)
         lastQueues = items
         lastClusterLog = state.clusterLog
+        removeSeparatelyStoredParts(from: &state)
+        // Drop old signals. Only a recording in progress needs them, and it is at most two moments behind.
+        if moments.count > 2 { moments[moments.count - 3].state.signals = [] }
+        moments.append(Moment(state: state, queues: queues, timeline: timeline))
+        size += size(at: moments.count - 1)
+        while size > Self.maxSize, moments.count > Self.minMoments { dropLeastUsefulMoment() }
+    }
+
+    /// Removes what a moment stores in compact form, or what can be rebuilt from earlier moments.
+    private func removeSeparatelyStoredParts(from state: inout MonitorState) {
         state.history = History()
         state.clusterLog = ClusterLog()
         state.timeline.value = nil
@@ -104,41 +116,42 @@ package struct StateHistory: Sendable {
         state.queues.value?.items = []
         // The page is kept, so the counts of all other queues are not needed.
         state.counted?.counts.entries = []
-        // Drop old signals. Only a recording in progress needs them, and it is at most two moments behind.
-        if moments.count > 2 { moments[moments.count - 3].state.signals = [] }
-        moments.append(Moment(state: state, queues: queues, timeline: timeline))
-        size += size(at: moments.count - 1)
-        while size > Self.maxSize, moments.count > Self.minMoments { dropOne() }
     }
 
     private var size = 0
 
     private func size(at index: Int) -> Int { moments[index].size(after: moments[..<index].last) }
 
-    /// Drops the moment whose removal leaves the smallest gap in time relative to its age. The next moment takes over
-    /// its events.
-    private mutating func dropOne() {
+    /// Drops the moment that will be missed least. The next moment takes over its events.
+    private mutating func dropLeastUsefulMoment() {
+        let index = indexOfLeastUsefulMoment()
+        // The size of the next moment changes too, because it depends on the moment before it.
+        size -= size(at: index) + size(at: index + 1)
+        let droppedMoment = moments.remove(at: index)
+        let events = droppedMoment.timeline.events + moments[index].timeline.events
+        moments[index].timeline.events = events.suffix(Self.maxEventsPerMoment)
+        size += size(at: index)
+    }
+
+    /// Finds the moment whose removal leaves the smallest gap in time relative to its age. A gap near an event counts
+    /// as larger.
+    private func indexOfLeastUsefulMoment() -> Int {
         let now = moments[moments.count - 1].state.time
         var lastEventTime: Duration?
-        var cheapest = (index: 0, cost: Double.infinity)
+        var best = (index: 0, relativeGap: Double.infinity)
         // The first moment and the last two are always kept.
         for index in 1..<moments.count - 2 {
             let time = moments[index].state.time
             if !moments[index].timeline.events.isEmpty { lastEventTime = time }
-            let followsEvent = lastEventTime.map { time - $0 < Self.eventReach } == true
+            let followsEvent = if let lastEventTime { time - lastEventTime < Self.eventReach } else { false }
             let precedesEvent = !moments[index + 1].timeline.events.isEmpty
             let isNearEvent = followsEvent || precedesEvent
             let gap = moments[index + 1].state.time - moments[index - 1].state.time
             let age = max(now - time, .seconds(1))
-            let cost = gap / age * (isNearEvent ? Self.eventWeight : 1)
-            if cost < cheapest.cost { cheapest = (index, cost) }
+            let relativeGap = gap / age * (isNearEvent ? Self.eventWeight : 1)
+            if relativeGap < best.relativeGap { best = (index, relativeGap) }
         }
-        // The size of the next moment changes too, because it depends on the moment before it.
-        size -= size(at: cheapest.index) + size(at: cheapest.index + 1)
-        let droppedMoment = moments.remove(at: cheapest.index)
-        let events = droppedMoment.timeline.events + moments[cheapest.index].timeline.events
-        moments[cheapest.index].timeline.events = events.suffix(Self.maxEventsPerMoment)
-        size += size(at: cheapest.index)
+        return best.index
     }
 
     /// The index of the last moment at or before `time`, or 0 if there is none.

@@ -31,7 +31,8 @@ package struct MessageFailure: Hashable, Sendable {
     package var originName: String {
         if case .queue(let name, _) = origins[0] { return name }
         let key = String(decoding: keys.first ?? [], as: UTF8.self)
-        return exchange?.isEmpty == false ? "\(exchange ?? "")/\(key)" : key
+        guard let exchange, !exchange.isEmpty else { return key }
+        return "\(exchange)/\(key)"
     }
 }
 
@@ -53,7 +54,12 @@ extension ReadMessage {
         }
         if let frameworkFailure { return frameworkFailure }
         if let death = deaths.first { return failure(at: death) }
-        // Without a usable `x-death` entry, fall back on the headers that summarise the last and first deaths.
+        return failureFromSummaryHeaders
+    }
+
+    /// The failure according to the headers that summarise the last and first deaths. It is the fallback for a message
+    /// without a usable `x-death` entry.
+    private var failureFromSummaryHeaders: MessageFailure? {
         for prefix in ["x-last-death-", "x-first-death-"] {
             let reason = text(in: .header(prefix + "reason"))
             guard let queue = text(in: .header(prefix + "queue")), !Self.isEndOfDelay(reason, in: queue) else {

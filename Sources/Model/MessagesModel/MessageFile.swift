@@ -108,13 +108,7 @@ package final class MessageFileReader: @unchecked Sendable {
     func nextLine() throws(MessageFileError) -> (text: Data, isEnded: Bool)? {
         var searchedBytes = 0
         while true {
-            let text: Data? = buffer.withUnsafeBytes { bytes in
-                guard let lineStart = bytes.baseAddress.map({ $0 + start }),
-                    let lineEnd = memchr(lineStart + searchedBytes, Int32(newline), bytes.count - start - searchedBytes)
-                else { return nil }
-                return Data(bytes: lineStart, count: UnsafeRawPointer(lineEnd) - lineStart)
-            }
-            if let text {
+            if let text = bufferedLine(skipping: searchedBytes) {
                 start += text.count + 1
                 line += 1
                 return (text, true)
@@ -123,7 +117,7 @@ package final class MessageFileReader: @unchecked Sendable {
             guard searchedBytes < Self.maxLineLength else {
                 throw MessageFileError("line \(line + 1) of \(path) is too long")
             }
-            guard try fill() else { break }
+            guard try fillBuffer() else { break }
         }
         guard !buffer.isEmpty else { return nil }
         let rest = Data(buffer)
@@ -132,8 +126,18 @@ package final class MessageFileReader: @unchecked Sendable {
         return (rest, false)
     }
 
+    /// The next line if the buffer holds all of it. Its first `searchedBytes` are known to contain no newline.
+    private func bufferedLine(skipping searchedBytes: Int) -> Data? {
+        buffer.withUnsafeBytes { bytes in
+            guard let lineStart = bytes.baseAddress.map({ $0 + start }),
+                let lineEnd = memchr(lineStart + searchedBytes, Int32(newline), bytes.count - start - searchedBytes)
+            else { return nil }
+            return Data(bytes: lineStart, count: UnsafeRawPointer(lineEnd) - lineStart)
+        }
+    }
+
     /// Drops the lines that were read, and reads more. Returns false at the end of the file.
-    private func fill() throws(MessageFileError) -> Bool {
+    private func fillBuffer() throws(MessageFileError) -> Bool {
         buffer.removeFirst(start)
         start = 0
         var count = 0
@@ -175,7 +179,7 @@ package final class MessageFileWriter: @unchecked Sendable {
         }
         isNew = !existed
         if existed {
-            try repair()
+            try repairLastLine()
             // Update the modification time. Even if this save adds nothing, the next restore must see that the file was
             // used for another save (`RestoreNotes`).
             guard futimens(descriptor, nil) == 0 else { throw MessageFileError(cannot: "write", path) }
@@ -206,20 +210,10 @@ package final class MessageFileWriter: @unchecked Sendable {
 
     /// Checks an existing file, and removes a partial last line. A killed save may have left such a line. Removing it
     /// is safe, because that message is still in its queue.
-    private func repair() throws(MessageFileError) {
+    private func repairLastLine() throws(MessageFileError) {
         let reader = try MessageFileReader(path: path)
         size = lseek(descriptor, 0, SEEK_END)
-        // Read backwards from the end until the last newline is found.
-        var start = size
-        var tail = Data()
-        while start > 0, !tail.contains(newline) {
-            let count = Int(min(start, off_t(max(4_096, tail.count))))
-            var bytes = [UInt8](repeating: 0, count: count)
-            start -= off_t(count)
-            guard pread(descriptor, &bytes, count, start) == count else { throw MessageFileError(cannot: "read", path) }
-            tail = bytes + tail
-        }
-        let unendedLine = Data(tail.split(separator: newline, omittingEmptySubsequences: false).last ?? Data())
+        let unendedLine = try bytesAfterLastNewline()
         // The keys are sorted, so every line that a save writes begins with the body.
         let beginsLikeMessage = unendedLine.starts(with: #"{"body"#.utf8.prefix(unendedLine.count))
         let isTruncated = beginsLikeMessage && (try? JSONSerialization.jsonObject(with: unendedLine)) == nil
@@ -232,6 +226,21 @@ package final class MessageFileWriter: @unchecked Sendable {
         guard isTruncated else { return try write(Data([newline])) }
         size -= off_t(unendedLine.count)
         guard ftruncate(descriptor, size) == 0 else { throw MessageFileError(cannot: "write", path) }
+    }
+
+    /// Reads backwards from the end of the file until it finds a newline.
+    private func bytesAfterLastNewline() throws(MessageFileError) -> Data {
+        let minReadBytes = 4_096
+        var start = size
+        var tail = Data()
+        while start > 0, !tail.contains(newline) {
+            let count = Int(min(start, off_t(max(minReadBytes, tail.count))))
+            var bytes = [UInt8](repeating: 0, count: count)
+            start -= off_t(count)
+            guard pread(descriptor, &bytes, count, start) == count else { throw MessageFileError(cannot: "read", path) }
+            tail = bytes + tail
+        }
+        return Data(tail.split(separator: newline, omittingEmptySubsequences: false).last ?? Data())
     }
 
     /// Appends messages, and returns once they are on the disk.
@@ -263,13 +272,13 @@ package final class MessageFileWriter: @unchecked Sendable {
             _ = ftruncate(descriptor, size)
             throw failure
         }
-        try check(size: size + off_t(bytesWritten))
+        try checkStillInPlace(size: size + off_t(bytesWritten))
         size += off_t(bytesWritten)
     }
 
     /// Checks that the file is still in place. Writing to a removed file succeeds, but its contents vanish when it is
     /// closed.
-    private func check(size expected: off_t) throws(MessageFileError) {
+    private func checkStillInPlace(size expected: off_t) throws(MessageFileError) {
         var openFile = stat()
         var fileAtPath = stat()
         guard fstat(descriptor, &openFile) == 0 else { throw MessageFileError(cannot: "write", path) }
@@ -286,13 +295,17 @@ package final class MessageFileWriter: @unchecked Sendable {
         guard wasDeleted, size > 0 else {
             throw MessageFileError("\(path) was moved or removed during the save")
         }
-        // The file was deleted, but its contents can still be copied through the open descriptor.
+        throw rescueDeletedFile()
+    }
+
+    /// Copies the contents of the deleted file through its open descriptor, and returns the error that reports this.
+    private func rescueDeletedFile() -> MessageFileError {
         let rescuePath = path + ".rescued"
         do throws(MessageFileError) { try copy(to: MessageFileWriter(path: rescuePath, mayExist: false)) } catch {
-            throw MessageFileError(
+            return MessageFileError(
                 "\(path) was removed during the save, and the messages saved so far are lost (\(error))")
         }
-        throw MessageFileError(
+        return MessageFileError(
             "\(path) was removed during the save; the messages saved so far are now in \(rescuePath)")
     }
 

@@ -61,10 +61,11 @@ package struct MessageSelection: Hashable, Sendable {
             let isQuoted = text.count > 1 && text.first == "\"" && text.last == "\""
             return String(isQuoted ? text.dropFirst().dropLast() : text)
         }
+        let agePrefixLength = "age>".count
         let isNegated = word.count > 1 && word.first == "!" && word.dropFirst().first != "!"
         if isNegated { return .not(try condition(word.dropFirst())) }
-        if word.hasPrefix("age>") { return .olderThan(try seconds(word.dropFirst(4))) }
-        if word.hasPrefix("age<") { return .youngerThan(try seconds(word.dropFirst(4))) }
+        if word.hasPrefix("age>") { return .olderThan(try parseAge(word.dropFirst(agePrefixLength))) }
+        if word.hasPrefix("age<") { return .youngerThan(try parseAge(word.dropFirst(agePrefixLength))) }
         guard word.first != "\"", let equalsSign = word.firstIndex(of: "=") else {
             return .text(unquoted(word).utf8.map(lowercased))
         }
@@ -77,7 +78,7 @@ package struct MessageSelection: Hashable, Sendable {
         return .value(name, value)
     }
 
-    private static func seconds(_ text: Substring) throws(Problem) -> Int {
+    private static func parseAge(_ text: Substring) throws(Problem) -> Int {
         let secondsByUnit: [Character: Int] = ["s": 1, "m": 60, "h": 3600, "d": 86_400]
         guard let unitSeconds = text.last.flatMap({ secondsByUnit[$0] }), let number = UInt32(text.dropLast()) else {
             throw Problem(text: "the age must be a number with s, m, h or d, such as age>2h")
@@ -93,8 +94,12 @@ package struct MessageSelection: Hashable, Sendable {
         switch condition {
         case .not(let condition): return !holds(condition, message)
         case .value(let name, let value): return message.value(named: name) == value
-        case .olderThan(let seconds): return age.map { $0 > seconds } == true
-        case .youngerThan(let seconds): return age.map { $0 < seconds } == true
+        case .olderThan(let seconds):
+            guard let age else { return false }
+            return age > seconds
+        case .youngerThan(let seconds):
+            guard let age else { return false }
+            return age < seconds
         case .text(let text):
             return contains(text, in: UnpackedBody(message)?.bytes ?? message.body)
                 || contains(text, in: message.key)

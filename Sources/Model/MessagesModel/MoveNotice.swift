@@ -31,14 +31,8 @@ package struct MoveNotice: Hashable, Sendable {
         warnings = plan.restoreWarnings
         if plan.restoresWithoutDeadLetterRoute { warnings.append(Self.withoutDeadLetterRoute("Some messages")) }
         if plan.restoresWithoutRetryRoute { warnings.append(Self.withoutRetryRoute("Some messages")) }
-        if let source = plan.source, order.source == .queue || order.remainder > 0 { describe(source, order) }
-        if order.publishes {
-            let earlierWarningCount = warnings.count
-            if !order.listed.isEmpty { describeListed(plan) }
-            if order.listed.isEmpty || order.remainder > 0 { describeUnread(plan) }
-            warnOfOtherPublishers()
-            targetWarnings = Array(warnings.dropFirst(earlierWarningCount))
-        }
+        if let source = plan.source, order.source == .queue || order.remainder > 0 { describeSource(source, order) }
+        if order.publishes { describeTarget(plan) }
         warnings += OtherProtocol.allCases.filter(plan.protocols.contains).map(\.warning)
         if plan.target?.isAdministrator == false, order.target == .origin || plan.targetQueue != nil {
             details.append(
@@ -48,7 +42,19 @@ package struct MoveNotice: Hashable, Sendable {
         if order.target == .origin {
             details.append("x-death moves to \(MoveOrder.previousDeathsHeader), so retry counters are reset.")
         }
-        guard foreseesCopy else { return }
+        if foreseesCopy { warnOfSafetyCopy(order) }
+    }
+
+    private mutating func describeTarget(_ plan: MovePlan) {
+        let order = plan.order
+        let earlierWarningCount = warnings.count
+        if !order.listed.isEmpty { describeListed(plan) }
+        if order.listed.isEmpty || order.remainder > 0 { describeUnread(plan) }
+        warnOfOtherPublishers()
+        targetWarnings = Array(warnings.dropFirst(earlierWarningCount))
+    }
+
+    private mutating func warnOfSafetyCopy(_ order: MoveOrder) {
         risksLoss = order.safetyCopies == nil
         warnings.append(
             order.safetyCopies.map { "A message that could be dropped is first saved to a copy in \($0)." }
@@ -64,7 +70,7 @@ package struct MoveNotice: Hashable, Sendable {
 
     // MARK: The source
 
-    private mutating func describe(_ source: QueueBehaviour, _ order: MoveOrder) {
+    private mutating func describeSource(_ source: QueueBehaviour, _ order: MoveOrder) {
         // Only whether messages are held matters for the notice, so 0 stands in for the time of their delivery.
         let heldSince = order.holdsMessages ? 0 : nil
         let losses = source.losses(returning: QueueBehaviour.Message(), heldSince: heldSince)
@@ -82,7 +88,10 @@ package struct MoveNotice: Hashable, Sendable {
             let appliesOnlyOnFailure = !order.holdsMessages && hazard.deadLetters
             warnings.append(appliesOnlyOnFailure ? Self.onFailure + sentence : sentence)
         }
-        guard order.holdsMessages else { return }
+        if order.holdsMessages { describePuttingBack(into: source) }
+    }
+
+    private mutating func describePuttingBack(into source: QueueBehaviour) {
         if let delay = source.retryDelay {
             warnings.append(
                 "This queue delays retries: no consumer gets a message for up to \(delay.asDuration) after it is put back."
@@ -114,7 +123,7 @@ package struct MoveNotice: Hashable, Sendable {
         }
     }
 
-    private mutating func noteLimits(of queues: some Sequence<QueueBehaviour>, _ plan: MovePlan) {
+    private mutating func recordDroppingTargets(of queues: some Sequence<QueueBehaviour>, _ plan: MovePlan) {
         droppingTargets.formUnion(queues.filter { plan.capacity(of: $0)?.dropsHead == true }.map(\.queue.name.exact))
     }
 
@@ -138,52 +147,76 @@ package struct MoveNotice: Hashable, Sendable {
 
     private mutating func describeListed(_ plan: MovePlan) {
         var router = MoveRouter(plan)
-        var countsByQueue: [ExactName: Int] = [:]
-        var countsByStayReason: [StayReason: Int] = [:]
-        var newExchangeCount = 0
-        var newKeyCount = 0
-        var redirectedCount = 0
-        var droppedCount = 0
-        var lostRetryRouteCount = 0
+        var counts = ListedCounts()
         var losses: [(queue: String, hazard: Hazard)] = []
         for message in plan.order.listed {
             switch router.decide(message) {
-            case .stays(let reason): countsByStayReason[reason, default: 0] += 1
+            case .stays(let reason): counts.byStayReason[reason, default: 0] += 1
             case .goes(let placement):
                 let name = placement.queues.first?.queue.name ?? ""
-                countsByQueue[name.exact, default: 0] += 1
-                if placement.change == .exchange { newExchangeCount += 1 }
-                if placement.change == .key { newKeyCount += 1 }
-                if placement.losesRetryRoute { lostRetryRouteCount += 1 }
-                noteLimits(of: placement.queues, plan)
-                if placement.deadLetters == .dropped {
-                    droppedCount += 1
-                } else if placement.deadLetters != .none {
-                    redirectedCount += 1
-                }
+                counts.add(placement, queue: name)
+                recordDroppingTargets(of: placement.queues, plan)
                 let subject = placement.queues.count == 1 ? name : "a queue at the target"
                 losses += plan.losses(of: message, at: placement).map { (subject, $0) }
             }
         }
         warn(of: losses, plan.order)
-        if droppedCount > 0 { warnings.append(Self.withoutDeadLetterRoute(droppedCount.counting("message"))) }
-        if lostRetryRouteCount > 0 { warnings.append(Self.withoutRetryRoute(lostRetryRouteCount.counting("message"))) }
-        if plan.order.target == .origin { destinations = Self.destinations(countsByQueue) }
-        warnings += StayReason.allCases.compactMap { reason in
-            countsByStayReason[reason].map { reason.clause(count: $0) + "." }
+        if plan.order.target == .origin { destinations = Self.destinations(counts.byQueue) }
+        warnings += counts.warnings
+        details += counts.details
+    }
+
+    /// Counts what will happen to the listed messages of a move.
+    private struct ListedCounts {
+        var byQueue: [ExactName: Int] = [:]
+        var byStayReason: [StayReason: Int] = [:]
+        var newExchangeCount = 0
+        var newKeyCount = 0
+        var redirectedCount = 0
+        var droppedCount = 0
+        var lostRetryRouteCount = 0
+
+        mutating func add(_ placement: Placement, queue name: String) {
+            byQueue[name.exact, default: 0] += 1
+            if placement.change == .exchange { newExchangeCount += 1 }
+            if placement.change == .key { newKeyCount += 1 }
+            if placement.losesRetryRoute { lostRetryRouteCount += 1 }
+            if placement.deadLetters == .dropped {
+                droppedCount += 1
+            } else if placement.deadLetters != .none {
+                redirectedCount += 1
+            }
         }
-        if redirectedCount > 0 {
-            warnings.append(
-                "\(redirectedCount.counting("message")) cannot keep the same routing keys, and will go to different queues than "
-                    + "before if dead-lettered.")
+
+        var warnings: [String] {
+            var warnings: [String] = []
+            if droppedCount > 0 { warnings.append(MoveNotice.withoutDeadLetterRoute(droppedCount.counting("message"))) }
+            if lostRetryRouteCount > 0 {
+                warnings.append(MoveNotice.withoutRetryRoute(lostRetryRouteCount.counting("message")))
+            }
+            warnings += StayReason.allCases.compactMap { reason in
+                byStayReason[reason].map { reason.clause(count: $0) + "." }
+            }
+            if redirectedCount > 0 {
+                warnings.append(
+                    "\(redirectedCount.counting("message")) cannot keep the same routing keys, and will go to different queues than "
+                        + "before if dead-lettered.")
+            }
+            return warnings
         }
-        if newKeyCount > 0 {
-            details.append("The routing key of \(newKeyCount.counting("message")) changes to the name of the queue.")
-        }
-        if newExchangeCount > 0 {
-            details.append(
-                "The exchange of \(newExchangeCount.counting("message")) changes to the default exchange, because the original "
-                    + "one does not lead to this queue alone. The routing key stays the same.")
+
+        var details: [String] {
+            var details: [String] = []
+            if newKeyCount > 0 {
+                details.append(
+                    "The routing key of \(newKeyCount.counting("message")) changes to the name of the queue.")
+            }
+            if newExchangeCount > 0 {
+                details.append(
+                    "The exchange of \(newExchangeCount.counting("message")) changes to the default exchange, because the original "
+                        + "one does not lead to this queue alone. The routing key stays the same.")
+            }
+            return details
         }
     }
 
@@ -195,27 +228,33 @@ package struct MoveNotice: Hashable, Sendable {
             details.append("Unread messages that could be dropped at their origin \(fate).")
         }
         if case .exchange(let exchange) = order.target, let topology = plan.target {
-            let queues = topology.route(from: exchange, keys: nil).queues.lazy
-                .filter { !$0.wrappedValue.hasPrefix(TailOrder.queuePrefix) }.compactMap(topology.behaviour(of:))
-            let losses = queues.flatMap { queue in queue.losses().map { (queue: queue.queue.name, hazard: $0) } }
-            warn(of: losses.prefix(Self.maxExchangeHazards), order)
-            noteLimits(of: queues, plan)
-            return details.append("Each message keeps its routing key. A message that reaches no queue stays.")
+            return describeTargetExchange(exchange, in: topology, plan)
         }
         if order.target == .origin, order.listed.isEmpty { describeOrigins(plan) }
-        if let queue = plan.targetQueue {
-            noteLimits(of: [queue], plan)
-            warn(of: queue.losses().map { (queue.queue.name, $0) }, order)
-            if plan.target?.nameMayRedirectDeadLetters(of: queue) == true {
-                warnings.append(
-                    "\(queue.queue.name) dead-letters by routing key. A message that cannot keep its key will go to "
-                        + "different queues than before if it is dead-lettered.")
-            }
-        }
+        if let queue = plan.targetQueue { describeTargetQueue(queue, plan) }
         details.append(
             "Each message keeps its routing key, unless the key names another queue. Its exchange changes to the "
                 + "default exchange if the original one does not lead to the target alone."
         )
+    }
+
+    private mutating func describeTargetExchange(_ exchange: String, in topology: VhostTopology, _ plan: MovePlan) {
+        let queues = topology.route(from: exchange, keys: nil).queues.lazy
+            .filter { !$0.wrappedValue.hasPrefix(TailOrder.queuePrefix) }.compactMap(topology.behaviour(of:))
+        let losses = queues.flatMap { queue in queue.losses().map { (queue: queue.queue.name, hazard: $0) } }
+        warn(of: losses.prefix(Self.maxExchangeHazards), plan.order)
+        recordDroppingTargets(of: queues, plan)
+        details.append("Each message keeps its routing key. A message that reaches no queue stays.")
+    }
+
+    private mutating func describeTargetQueue(_ queue: QueueBehaviour, _ plan: MovePlan) {
+        recordDroppingTargets(of: [queue], plan)
+        warn(of: queue.losses().map { (queue.queue.name, $0) }, plan.order)
+        if plan.target?.nameMayRedirectDeadLetters(of: queue) == true {
+            warnings.append(
+                "\(queue.queue.name) dead-letters by routing key. A message that cannot keep its key will go to "
+                    + "different queues than before if it is dead-lettered.")
+        }
     }
 
     /// Adds the origins that the topology suggests for messages that have not been read, with warnings about those
@@ -228,7 +267,7 @@ package struct MoveNotice: Hashable, Sendable {
         let names = origins.map(\.queue.name)
         let count = order.count == MoveOrder.all ? "all" : "up to \(order.count.grouped)"
         destinations = ["Expected: \(count) to \(Figures.some(names)), whose dead letters reach this queue."]
-        noteLimits(of: origins, plan)
+        recordDroppingTargets(of: origins, plan)
         if plan.isHarmedByReturn {
             warn(of: origins.flatMap { queue in queue.losses().map { (queue.queue.name, $0) } }, order)
         }

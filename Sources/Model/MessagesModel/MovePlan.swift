@@ -56,13 +56,7 @@ package struct MovePlan: Sendable {
         }
         if case .file(let file) = order.source {
             restoreWarnings = RestoreNotes.warnings(about: file, order, on: endpoint.address)
-            var router = MoveRouter(self)
-            for message in file.firstMessages(Self.sampledLines) {
-                switch router.decide(message) {
-                case .stays(let reason): if reason == .deadLetterRoute { restoresWithoutDeadLetterRoute = true }
-                case .goes(let placement): if placement.losesRetryRoute { restoresWithoutRetryRoute = true }
-                }
-            }
+            checkRoutes(ofFirstMessagesIn: file)
             return
         }
         // If the target is in the same vhost, its topology is also the source's and need not be read again.
@@ -72,14 +66,7 @@ package struct MovePlan: Sendable {
             if let problem = order.from.name.amqpProblem { throw .notBegun("", reason: problem) }
             return try await .read(order.from, at: endpoint, in: sourceTopology)
         } and: { () throws(EndpointError) -> Set<OtherProtocol> in
-            guard order.target != .nowhere else { return [] }
-            // Only the messages of a tail have neither a delivery tag nor an offset.
-            let isTail = order.listed.first.map { $0.tag == nil && $0.offset == nil } ?? false
-            return try await OtherProtocol.ofClients(
-                feeding: [order.from.name], in: order.from.vhost, areQueues: !isTail, at: endpoint,
-                known: sourceTopology
-            )
-            .union(order.listed.compactMap(OtherProtocol.init(of:)))
+            try await Self.otherProtocols(affecting: order, at: endpoint, known: sourceTopology)
         }
         if source?.queue.type == .stream { throw .notBegun("", reason: "\(order.from.name) is a stream") }
         var undeliveredMessage = QueueBehaviour.Message()
@@ -89,6 +76,31 @@ package struct MovePlan: Sendable {
         let wasWarned =
             order.isReviewed ? MoveNotice(self).warnsOfTarget : expectedOrigins.contains { !$0.losses().isEmpty }
         avoidsRisks = !wasWarned
+    }
+
+    /// Routes a sample of a file's messages, to find out whether a restore loses their retry or dead-letter routes.
+    private mutating func checkRoutes(ofFirstMessagesIn file: RestoreFile) {
+        var router = MoveRouter(self)
+        for message in file.firstMessages(Self.sampledLines) {
+            switch router.decide(message) {
+            case .stays(let reason): if reason == .deadLetterRoute { restoresWithoutDeadLetterRoute = true }
+            case .goes(let placement): if placement.losesRetryRoute { restoresWithoutRetryRoute = true }
+            }
+        }
+    }
+
+    /// The protocols other than AMQP 0-9-1 over which the order's messages may have been published.
+    private static func otherProtocols(
+        affecting order: MoveOrder, at endpoint: any Inspecting, known sourceTopology: VhostTopology?
+    ) async throws(EndpointError) -> Set<OtherProtocol> {
+        guard order.target != .nowhere else { return [] }
+        // Only the messages of a tail have neither a delivery tag nor an offset.
+        let isTail = if let first = order.listed.first { first.tag == nil && first.offset == nil } else { false }
+        return try await OtherProtocol.ofClients(
+            feeding: [order.from.name], in: order.from.vhost, areQueues: !isTail, at: endpoint,
+            known: sourceTopology
+        )
+        .union(order.listed.compactMap(OtherProtocol.init(of:)))
     }
 
     private func checkTarget() throws(EndpointError) {

@@ -61,7 +61,7 @@ package struct Placement: Sendable {
 
     var keys: [RoutingKey] { [key] + blindCopies }
 
-    fileprivate mutating func reach(_ queues: [QueueBehaviour], _ plan: MovePlan) {
+    fileprivate mutating func setTargetQueues(_ queues: [QueueBehaviour], _ plan: MovePlan) {
         self.queues = queues
         limits = queues.compactMap { queue in plan.capacity(of: queue).map { (queue.queue, $0) } }
         mayLose = queues.contains(where: \.hasHazardsWhenAdded)
@@ -135,13 +135,7 @@ package struct MoveRouter: Sendable {
     private mutating func route(_ message: ReadMessage) -> Decision {
         let order = plan.order
         guard order.selection.matches(message) else { return .stays(.unselected) }
-        // A copy that lacks the fields of another protocol must not replace its original unless the user was warned.
-        let replacesOriginal = order.target != .nowhere && !order.keeps && !order.isRestore
-        if replacesOriginal, !order.allowsConversion, let otherProtocol = OtherProtocol(of: message),
-            !plan.protocols.contains(otherProtocol)
-        {
-            return .stays(.otherProtocol)
-        }
+        if needsWarningAboutProtocol(message) { return .stays(.otherProtocol) }
         guard let topology = plan.target else {
             return .goes(Placement(exchange: message.originalExchange, key: message.key))
         }
@@ -152,18 +146,27 @@ package struct MoveRouter: Sendable {
         }
         if let decision = cachedDecisions[address] { return decision }
         if cachedDecisions.count == Self.maxCachedDecisions { cachedDecisions.removeAll() }
-        let decision: Decision =
-            if order.conversionLeg == .out {
-                park(address, topology)
-            } else if case .exchange(let name) = order.target {
-                place(message.key, into: name, topology)
-            } else if let queue = plan.targetQueue ?? origin(of: address, topology) {
-                place(address, in: queue, topology)
-            } else {
-                .stays(.noOrigin)
-            }
+        let decision = uncachedDecision(for: address, key: message.key, topology)
         cachedDecisions[address] = decision
         return decision
+    }
+
+    /// Whether a copy that lacks the fields of another protocol would replace its original, although the user was not
+    /// warned of that.
+    private func needsWarningAboutProtocol(_ message: ReadMessage) -> Bool {
+        let replacesOriginal = plan.order.target != .nowhere && !plan.order.keeps && !plan.order.isRestore
+        guard replacesOriginal, !plan.order.allowsConversion, let otherProtocol = OtherProtocol(of: message) else {
+            return false
+        }
+        return !plan.protocols.contains(otherProtocol)
+    }
+
+    private mutating func uncachedDecision(for address: Address, key: RoutingKey, _ topology: VhostTopology) -> Decision
+    {
+        if plan.order.conversionLeg == .out { return placeInTemporaryQueue(address, topology) }
+        if case .exchange(let name) = plan.order.target { return place(key, into: name, topology) }
+        guard let queue = plan.targetQueue ?? origin(of: address, topology) else { return .stays(.noOrigin) }
+        return place(address, in: queue, topology)
     }
 
     /// Whether a queue is the temporary queue of a tail. Such a queue discards its messages, so it does not count as a
@@ -183,12 +186,12 @@ package struct MoveRouter: Sendable {
         // message that the check publishes.
         if !route.passesPlugin { placement.permission = permission(for: placement, topology) }
         guard isPermitted(placement) else { return .stays(.notPermitted) }
-        placement.reach(route.queues.filter { !isTail($0) }.compactMap(topology.behaviour(of:)), plan)
+        placement.setTargetQueues(route.queues.filter { !isTail($0) }.compactMap(topology.behaviour(of:)), plan)
         return .goes(placement)
     }
 
     /// Sends a message to the temporary queue of a conversion, provided that it can come back as the user expects.
-    private func park(_ address: Address, _ topology: VhostTopology) -> Decision {
+    private func placeInTemporaryQueue(_ address: Address, _ topology: VhostTopology) -> Decision {
         guard let queue = plan.source else { return .stays(.unroutable) }
         let returnDecision = place(address, in: queue, topology)
         guard case .goes(let wayBack) = returnDecision else { return returnDecision }
@@ -283,13 +286,21 @@ package struct MoveRouter: Sendable {
         }
         guard way.deadLetters != .dropped || mayLoseDeadLetterRoute(address) else { return .stays(.deadLetterRoute) }
         way.lacksPermission = !isPermitted(ways[0])
-        if way.change == .exchange, let exchange = address.exchange?.wrappedValue, !exchange.isOfConversion {
-            let queuesBefore = topology.route(from: exchange, keys: [way.key]).queues
-            let queuesAfter = topology.route(from: way.exchange, keys: [way.key]).queues
-            way.losesRetryRoute = queuesBefore.contains(name) && !queuesAfter.contains(name)
-        }
-        way.reach([queue], plan)
+        way.losesRetryRoute = losesRetryRoute(address, by: way, to: name, topology)
+        way.setTargetQueues([queue], plan)
         return .goes(way)
+    }
+
+    /// Whether the message's key leads to the queue from its original exchange, but not from the exchange of `way`.
+    private func losesRetryRoute(_ address: Address, by way: Placement, to name: ExactName, _ topology: VhostTopology)
+        -> Bool
+    {
+        guard way.change == .exchange, let exchange = address.exchange?.wrappedValue, !exchange.isOfConversion else {
+            return false
+        }
+        let queuesBefore = topology.route(from: exchange, keys: [way.key]).queues
+        let queuesAfter = topology.route(from: way.exchange, keys: [way.key]).queues
+        return queuesBefore.contains(name) && !queuesAfter.contains(name)
     }
 
     /// Whether the user was told that a message's dead letter may reach no queue afterwards.

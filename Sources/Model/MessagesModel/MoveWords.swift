@@ -53,35 +53,10 @@ extension MoveTally {
 
     /// The result of the move, as the end of a sentence.
     package func words(_ order: MoveOrder) -> String {
-        let verb =
-            switch order.target {
-            case .nowhere: "dropped"
-            case .file: order.keeps ? "saved" : "saved and removed"
-            case _ where order.isRestore: "restored"
-            case _ where order.body != nil:
-                "published with the new body" + (order.keeps || moved == 0 ? "" : "; the original is removed")
-            default: order.keeps ? "copied" : "moved"
-            }
-        var parts = ["\(moved.counting("message")) \(verb)"]
-        if isEstimate {
-            parts = [moved > 0 ? "about \(parts[0]) by a shovel" : "done by a shovel; no count is available yet"]
-            parts.append("their routing key is now \(order.target.words)")
-        }
-        if let firstLine, firstLine > 1 { parts[0] += " from line \(firstLine) on" }
-        if !destinations.isEmpty {
-            let list =
-                destinations.count > Self.maxListedDestinations
-                ? ["to \(destinations.count.grouped) queues"] : MoveNotice.destinations(destinations)
-            parts[0] += " (\(list.joined(separator: ", ")))"
-        }
+        var parts = [headline(order)]
+        if isEstimate { parts.append("their routing key is now \(order.target.words)") }
         parts += StayReason.allCases.compactMap { reason in staying[reason].map(reason.clause(count:)) }
-        if beyondLimit > 0 {
-            let limit = HoldStatus.maxMessages.grouped
-            parts.append("\(beyondLimit.grouped) were not searched: at most \(limit) or 64 MiB can be held")
-            if !order.selection.isEmpty {
-                parts.append("to search all of them, use 'warren messages save --take' and then 'restore --only'")
-            }
-        }
+        parts += clausesAboutUnsearchedMessages(order)
         parts += caveats.clauses
         if unsure > 0 { parts.append("up to \(unsure.grouped) may be duplicated") }
         parts += atRisk.map(\.clause)
@@ -89,6 +64,41 @@ extension MoveTally {
         if let nextLine { parts.append("rerun the restore to resume at line \(nextLine)") }
         if moved == 0, !isEstimate, parts.count == 1 { parts.append(reasonForNothing(order)) }
         return parts.joined(separator: "; ")
+    }
+
+    /// The first clause of the result, such as "3 messages restored from line 7 on".
+    private func headline(_ order: MoveOrder) -> String {
+        var text = "\(moved.counting("message")) \(pastTenseVerb(for: order))"
+        if isEstimate { text = moved > 0 ? "about \(text) by a shovel" : "done by a shovel; no count is available yet" }
+        if let firstLine, firstLine > 1 { text += " from line \(firstLine) on" }
+        if !destinations.isEmpty {
+            let list =
+                destinations.count > Self.maxListedDestinations
+                ? ["to \(destinations.count.grouped) queues"] : MoveNotice.destinations(destinations)
+            text += " (\(list.joined(separator: ", ")))"
+        }
+        return text
+    }
+
+    private func pastTenseVerb(for order: MoveOrder) -> String {
+        switch order.target {
+        case .nowhere: "dropped"
+        case .file: order.keeps ? "saved" : "saved and removed"
+        case _ where order.isRestore: "restored"
+        case _ where order.body != nil:
+            "published with the new body" + (order.keeps || moved == 0 ? "" : "; the original is removed")
+        default: order.keeps ? "copied" : "moved"
+        }
+    }
+
+    private func clausesAboutUnsearchedMessages(_ order: MoveOrder) -> [String] {
+        guard beyondLimit > 0 else { return [] }
+        let limit = HoldStatus.maxMessages.grouped
+        var parts = ["\(beyondLimit.grouped) were not searched: at most \(limit) or 64 MiB can be held"]
+        if !order.selection.isEmpty {
+            parts.append("to search all of them, use 'warren messages save --take' and then 'restore --only'")
+        }
+        return parts
     }
 
     private func reasonForNothing(_ order: MoveOrder) -> String {

@@ -64,14 +64,7 @@ package enum OtherProtocol: CaseIterable, Sendable {
         known: VhostTopology? = nil
     ) async throws(EndpointError) -> Set<OtherProtocol> {
         guard try await endpoint.capabilities().product == .rabbitMQ else { return [] }
-        var connections: [ConnectionInfo] = []
-        do throws(EndpointError) {
-            connections = try await endpoint.everyConnection(vhost: vhost).filter {
-                $0.hasSessions || $0.isMQTT || $0.protocol == "stream"
-            }
-        } catch let error where error.isRefusal {
-            // The user may not list connections. The messages themselves are still checked.
-        }
+        let connections = try await connectionsOfOtherProtocols(in: vhost, at: endpoint)
         func isSubscription(_ name: String) -> Bool { QueueInfo(vhost: vhost, name: name).mqttClient != nil }
         guard !connections.isEmpty else {
             let includesSubscription = areQueues && sources.contains(where: isSubscription)
@@ -96,6 +89,20 @@ package enum OtherProtocol: CaseIterable, Sendable {
         return protocols
     }
 
+    /// The AMQP 1.0, MQTT and stream connections of a vhost.
+    private static func connectionsOfOtherProtocols(in vhost: String, at endpoint: any Inspecting)
+        async throws(EndpointError) -> [ConnectionInfo]
+    {
+        do throws(EndpointError) {
+            return try await endpoint.everyConnection(vhost: vhost).filter {
+                $0.hasSessions || $0.isMQTT || $0.protocol == "stream"
+            }
+        } catch let error where error.isRefusal {
+            // The user may not list connections. The messages themselves are still checked.
+            return []
+        }
+    }
+
     /// Whether one of these AMQP 1.0 connections may have a link to an upstream queue or exchange. If their links
     /// cannot be read, such a link is assumed.
     private static func hasLink(
@@ -105,16 +112,7 @@ package enum OtherProtocol: CaseIterable, Sendable {
         guard let inspecting = endpoint as? any SessionInspecting, try await endpoint.capabilities().listsSessions,
             connections.count <= maxAskedConnections
         else { return !connections.isEmpty }
-        // Addresses are /queues/NAME or /exchanges/NAME (RabbitMQ, "AMQP 1.0"). A link with any other address, or with
-        // none, may lead anywhere.
-        func leadsHere(_ link: SessionInfo.Link) -> Bool {
-            if let queue = link.queue { return upstream.queues.contains(queue.exact) }
-            let parts = (link.address ?? "").split(separator: "/", omittingEmptySubsequences: false)
-            guard parts.count > 2, let name = String(parts[2]).removingPercentEncoding, !name.isEmpty,
-                let objects = ["queues": upstream.queues, "exchanges": upstream.exchanges][parts[1]]
-            else { return true }
-            return objects.contains(name.exact)
-        }
+        func leadsHere(_ link: SessionInfo.Link) -> Bool { mayLead(link, to: upstream) }
         for connection in connections {
             do throws(EndpointError) {
                 let sessions = try await inspecting.sessions(connection: connection.name)
@@ -126,5 +124,18 @@ package enum OtherProtocol: CaseIterable, Sendable {
             }
         }
         return false
+    }
+
+    /// Addresses are /queues/NAME or /exchanges/NAME (RabbitMQ, "AMQP 1.0"). A link with any other address, or with
+    /// none, may lead anywhere.
+    private static func mayLead(
+        _ link: SessionInfo.Link, to upstream: (queues: Set<ExactName>, exchanges: Set<ExactName>)
+    ) -> Bool {
+        if let queue = link.queue { return upstream.queues.contains(queue.exact) }
+        let parts = (link.address ?? "").split(separator: "/", omittingEmptySubsequences: false)
+        guard parts.count > 2, let name = String(parts[2]).removingPercentEncoding, !name.isEmpty,
+            let objects = ["queues": upstream.queues, "exchanges": upstream.exchanges][parts[1]]
+        else { return true }
+        return objects.contains(name.exact)
     }
 }

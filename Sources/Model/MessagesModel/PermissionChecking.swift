@@ -37,8 +37,14 @@ extension PermissionChecking {
         guard plan.isHarmedByReturn else { return nil }
         let missing = try await missingPermissions(among: [.defaultExchange], in: plan.order.from.vhost, at: endpoint)
         if let permission = missing.first { return permission.refusal }
-        // Check for room only if there is one possible origin, with a length limit and no consumers. With several
-        // origins, only the messages could tell which queue needs room.
+        return try await lackOfRoomAtOrigin(of: plan, at: endpoint)
+    }
+
+    /// Says so if the messages do not fit into their origin. This is checked only if there is one possible origin, with
+    /// a length limit and no consumers. With several origins, only the messages could tell which queue needs room.
+    private func lackOfRoomAtOrigin(of plan: MovePlan, at endpoint: any Inspecting) async throws(EndpointError)
+        -> String?
+    {
         guard plan.expectedOrigins.count == 1, let origin = plan.expectedOrigins.first,
             let limit = origin.capacity?.maxLength
         else { return nil }

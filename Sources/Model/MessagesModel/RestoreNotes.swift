@@ -98,14 +98,13 @@ package struct RestoreNotes: Sendable {
         else { return [] }
         var warnings: [String] = []
         let skippedCount = order.isRestore && file.firstLine == nil ? notes.skippedLines.count : 0
-        // The restore resumes an earlier one if it begins at or after the line at which that one stopped.
-        let resumes =
-            notes.nextLine.map { nextLine in nextLine > 1 && nextLine <= (file.firstLine ?? nextLine) } ?? false
         if skippedCount > 0 {
             warnings.append(
                 "Skips \(skippedCount.counting("line")) that this queue has already got from the file. --from-line 1 restores all of them."
             )
-        } else if !resumes, TakenFile(path: file.path) == nil, let earlierRestore = notes.history?.summary {
+        } else if !notes.isResumed(by: file), TakenFile(path: file.path) == nil,
+            let earlierRestore = notes.history?.summary
+        {
             let subject = notes.isEdited ? "Another version of this file" : "This file"
             warnings.append(
                 "\(subject) was already restored \(earlierRestore). Restoring it again may create duplicates.")
@@ -121,6 +120,12 @@ package struct RestoreNotes: Sendable {
                     + "duplicates.")
         }
         return warnings
+    }
+
+    /// Whether a restore continues an earlier one, because it begins at or after the line at which that one stopped.
+    private func isResumed(by file: RestoreFile) -> Bool {
+        guard let nextLine, nextLine > 1 else { return false }
+        return nextLine <= (file.firstLine ?? nextLine)
     }
 }
 

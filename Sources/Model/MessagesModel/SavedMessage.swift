@@ -51,29 +51,37 @@ package struct SavedMessage: Hashable, Sendable {
     /// Decodes a line without its line break.
     /// - Throws: What is wrong with it, as the end of a sentence.
     init(line: Data, _ decoder: JSONDecoder) throws(Flaw) {
-        let line: Line = try Flaw.explaining { try decoder.decode(Line.self, from: line) }
+        let line: Line = try Flaw.translatingErrors { try decoder.decode(Line.self, from: line) }
         guard let body = line.body.map({ Array($0.utf8) }) ?? line.bodyBase64.map(Array.init) else {
             throw Flaw("it has no body")
         }
         var properties = line.properties?.value ?? BasicProperties()
         if let headers = line.headers { properties.headers = FieldTable(headers.map(\.pair)) }
-        let wire = line.propertiesBase64.map(Array.init) ?? Self.wire(properties)
-        if line.propertiesBase64 == nil {
-            if BasicProperties.texts.contains(where: { properties[keyPath: $0.path]?.utf8.count ?? 0 > 255 }) {
-                throw Flaw("a property exceeds 255 bytes")
-            }
-            // Validate only headers below the size limit. Larger ones are left to the broker, which decides how large
-            // they may be.
-            if wire.count < FieldTable.byteLimit, let flaw = properties.headers?.flaw {
-                throw Flaw("its headers cannot be sent: \(flaw)")
-            }
-        }
+        let wire = line.propertiesBase64.map(Array.init) ?? Self.wireBytes(of: properties)
+        if line.propertiesBase64 == nil { try Self.validate(properties, encodedSize: wire.count) }
         self.init(
             queue: QueueID(vhost: line.vhost, name: line.queue), exchange: line.exchange,
             key: line.routingKeyBase64.map(Array.init) ?? Array(line.routingKey.utf8), properties: wire, body: body)
         isSafetyCopy = line.isSafetyCopy == true
         savedAt = line.savedAt
-        if key.count > 255 || exchange.utf8.count > 255 { throw Flaw("its exchange or routing key exceeds 255 bytes") }
+        if key.count > Self.maxShortStringBytes || exchange.utf8.count > Self.maxShortStringBytes {
+            throw Flaw("its exchange or routing key exceeds 255 bytes")
+        }
+    }
+
+    private static let maxShortStringBytes = 255
+
+    /// Checks that properties, which a user may have edited in the file, can be sent over AMQP.
+    private static func validate(_ properties: BasicProperties, encodedSize: Int) throws(Flaw) {
+        let texts = BasicProperties.texts.compactMap { properties[keyPath: $0.path] }
+        if texts.contains(where: { $0.utf8.count > maxShortStringBytes }) {
+            throw Flaw("a property exceeds 255 bytes")
+        }
+        // Validate only headers below the size limit. Larger ones are left to the broker, which decides how large
+        // they may be.
+        if encodedSize < FieldTable.byteLimit, let flaw = properties.headers?.flaw {
+            throw Flaw("its headers cannot be sent: \(flaw)")
+        }
     }
 
     /// Encodes the message as a line without its line break.
@@ -93,11 +101,12 @@ package struct SavedMessage: Hashable, Sendable {
                 isSafetyCopy: isSafetyCopy ? true : nil, savedAt: savedAt,
                 properties: Properties(value: decodedProperties),
                 headers: decodedProperties.headers?.pairs.map(Entry.init),
-                propertiesBase64: Self.wire(decodedProperties) == properties ? nil : Data(properties), body: bodyText,
+                propertiesBase64: Self.wireBytes(of: decodedProperties) == properties ? nil : Data(properties),
+                body: bodyText,
                 bodyBase64: bodyText == nil ? Data(body) : nil))
     }
 
-    private static func wire(_ properties: BasicProperties) -> [UInt8] {
+    private static func wireBytes(of properties: BasicProperties) -> [UInt8] {
         var writer = WireWriter()
         properties.encode(into: &writer)
         return Array(writer.bytes)
@@ -109,7 +118,7 @@ package struct SavedMessage: Hashable, Sendable {
 
         init(_ text: String) { self.text = text }
 
-        fileprivate static func explaining<Value>(_ decode: () throws -> Value) throws(Flaw) -> Value {
+        fileprivate static func translatingErrors<Value>(_ decode: () throws -> Value) throws(Flaw) -> Value {
             do { return try decode() } catch DecodingError.keyNotFound(let key, _) {
                 throw Flaw("it has no \(key.stringValue)")
             } catch DecodingError.typeMismatch(_, let context), DecodingError.valueNotFound(_, let context) {

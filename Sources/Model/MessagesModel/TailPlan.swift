@@ -44,7 +44,7 @@ package struct TailPlan: Hashable, Sendable {
     /// Reads the exchange and its bindings, and makes the plan.
     /// - Throws: The endpoint's error, or as ``init(_:_:bindings:)``.
     package static func read(_ order: TailOrder, at endpoint: any Inspecting) async throws(EndpointError) -> TailPlan {
-        var exchange = try await find(order.exchange, at: endpoint)
+        var exchange = try await findExchange(order.exchange, at: endpoint)
         if order.takesUnroutable {
             let policies = exchange.policy == nil ? [] : try await endpoint.policies(vhost: exchange.vhost)
             let broker = try await endpoint.capabilities()
@@ -71,7 +71,9 @@ package struct TailPlan: Hashable, Sendable {
         }
     }
 
-    private static func find(_ id: ObjectID, at endpoint: any Inspecting) async throws(EndpointError) -> ExchangeInfo {
+    private static func findExchange(_ id: ObjectID, at endpoint: any Inspecting) async throws(EndpointError)
+        -> ExchangeInfo
+    {
         var request = ListRequest(nameFilter: id.name, vhost: id.vhost)
         while true {
             let page = try await endpoint.exchanges(request)
@@ -101,7 +103,7 @@ package struct TailPlan: Hashable, Sendable {
             $0.destinationType == .exchange || !$0.destination.hasPrefix(TailOrder.queuePrefix)
         }
         if order.takesUnroutable {
-            self.init(bindings: [try Self.widest(order.key, exchange, isBound: !originals.isEmpty)])
+            self.init(bindings: [try Self.catchAllBinding(order.key, exchange, isBound: !originals.isEmpty)])
             return
         }
         let toQueues = try Self.copies(
@@ -133,7 +135,8 @@ package struct TailPlan: Hashable, Sendable {
     }
 
     /// The binding that matches every message with the key, routable or not.
-    private static func widest(_ key: String, _ exchange: ExchangeInfo, isBound: Bool) throws(EndpointError) -> Binding
+    private static func catchAllBinding(_ key: String, _ exchange: ExchangeInfo, isBound: Bool) throws(EndpointError)
+        -> Binding
     {
         if let alternate = exchange.alternateExchange {
             throw refused(

@@ -16,7 +16,8 @@ package struct UnpackedBody: Hashable, Sendable {
     /// Nil if the body is not compressed, or is damaged. gzip is recognised by its first bytes, and deflate by
     /// `content_encoding`.
     package init?(_ message: ReadMessage) {
-        let isGzip = message.body.starts(with: [0x1F, 0x8B])
+        let gzipMagicBytes: [UInt8] = [0x1F, 0x8B]
+        let isGzip = message.body.starts(with: gzipMagicBytes)
         let contentEncoding = message.properties.contentEncoding?.lowercased() ?? ""
         guard isGzip || contentEncoding.hasPrefix("deflate") || contentEncoding == "zlib" else { return nil }
         // Try "deflate" with and without zlib's wrapper. RFC 9110 §8.4.1.2 requires the wrapper, but .NET and others

@@ -9,14 +9,16 @@ extension VhostTopology {
         let paths = paths(to: queue)
         return paths.keys.sorted().map(\.wrappedValue).filter { name in
             guard let exchange = routingExchange(name), exchange.info.internal != true else { return false }
-            let bindingsTowardsQueue = paths[name.exact] ?? []
             if route(from: name, keys: nil).passesPlugin || exchange.type == "headers" { return true }
-            return bindingsTowardsQueue.contains { binding in
-                guard exchange.type == "fanout" || binding.routingKey.exact != queue.exact else { return false }
-                return exchange.bindings.contains {
-                    leadsElsewhere($0, than: queue) && $0.overlaps(binding, in: exchange)
-                }
-            }
+            return (paths[name.exact] ?? []).contains { isShared($0, in: exchange, towards: queue) }
+        }
+    }
+
+    /// Whether a message that follows a binding towards a queue may also follow one that leads elsewhere.
+    private func isShared(_ binding: BindingInfo, in exchange: RoutingExchange, towards queue: String) -> Bool {
+        guard exchange.type == "fanout" || binding.routingKey.exact != queue.exact else { return false }
+        return exchange.bindings.contains {
+            leadsElsewhere($0, than: queue) && $0.overlaps(binding, in: exchange)
         }
     }
 

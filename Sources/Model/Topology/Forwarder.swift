@@ -100,7 +100,8 @@ package struct Forwarder: Hashable, Sendable {
 
     /// Whether it is known to publish directly to a queue or an exchange of this broker.
     package func publishes(to id: ObjectID, isQueue: Bool) -> Bool {
-        destination.map { $0.isLocal && $0.id == id && $0.isQueue == isQueue } ?? false
+        guard let destination else { return false }
+        return destination.isLocal && destination.id == id && destination.isQueue == isQueue
     }
 
     /// Whether it is known to consume a queue of this broker.

@@ -25,7 +25,9 @@ package struct Forwarders: Sendable {
         let shovelParameters = parameters.filter { $0.component == Self.shovelComponent }
         self.parameters = parameters
         self.shovels = (shovels ?? ShovelInfo.list(reports: [], parameters: shovelParameters)).map { Forwarder($0) }
-        self.links = links?.map { Forwarder($0, upstream: upstream(ObjectID(vhost: $0.vhost, name: $0.upstream))) }
+        self.links = links?.map {
+            Forwarder($0, upstream: upstreamDefinition(ObjectID(vhost: $0.vhost, name: $0.upstream)))
+        }
     }
 
     /// Reads the shovels, the federation links and their parameters concurrently.
@@ -55,13 +57,17 @@ package struct Forwarders: Sendable {
         if shovels != nil || links != nil {
             forwarders.isFiltered = try await endpoint.capabilities().user?.has(.administrator) == false
         }
-        guard parameters == nil else { return forwarders }
-        if lacksTag {
-            forwarders.gap = "they require the monitoring tag"
-        } else if forwarders.shovels.contains(where: { $0.isConnected == true && $0.destination == nil }) {
-            forwarders.gap = "the ends of a local shovel require the policymaker tag"
-        }
+        if parameters == nil { forwarders.recordGapWithoutParameters(lacksMonitoringTag: lacksTag) }
         return forwarders
+    }
+
+    /// Records what is unknown, and why, after the broker has refused to list the parameters.
+    private mutating func recordGapWithoutParameters(lacksMonitoringTag: Bool) {
+        if lacksMonitoringTag {
+            gap = "they require the monitoring tag"
+        } else if shovels.contains(where: { $0.isConnected == true && $0.destination == nil }) {
+            gap = "the ends of a local shovel require the policymaker tag"
+        }
     }
 
     /// Runs `read` and returns its error in a `Result`, because `async let` would erase the error's type.
@@ -106,11 +112,13 @@ package struct Forwarders: Sendable {
     package func links(of exchange: ObjectID, policy: [String: JSONValue]) -> [Forwarder] {
         if let links { return links.filter { $0.kind == .exchangeLink && $0.destination?.id == exchange } }
         return upstreams(namedBy: policy, in: exchange.vhost).map { name in
-            Forwarder(federating: exchange, from: name, upstream: upstream(ObjectID(vhost: exchange.vhost, name: name)))
+            Forwarder(
+                federating: exchange, from: name,
+                upstream: upstreamDefinition(ObjectID(vhost: exchange.vhost, name: name)))
         }
     }
 
-    private func upstream(_ id: ObjectID) -> [String: JSONValue]? {
+    private func upstreamDefinition(_ id: ObjectID) -> [String: JSONValue]? {
         guard case .object(let fields)? = value(of: Self.upstreamComponent, id)?.hidingPasswords else { return nil }
         return fields
     }

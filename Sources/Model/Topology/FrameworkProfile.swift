@@ -143,7 +143,8 @@ package struct FrameworkProfile: Sendable {
 
     /// Whether the name is that of a specific framework's delay queue. A common word such as "retry" is not enough.
     package static func ownsDelayQueue(_ name: String) -> Bool {
-        recognizing(name, as: .delayQueue).map { $0.name != common.name } == true
+        guard let profile = recognizing(name, as: .delayQueue) else { return false }
+        return profile.name != common.name
     }
 
     /// The queue for which a scheduling queue holds tasks; nil if the name is not that of such a queue.

@@ -63,7 +63,11 @@ extension Hazard {
         case .expiry(_, let notBefore):
             report.isCountRestored || report.time + Self.clockMargin < (notBefore ?? 0)
         case .overflow(let maxLength):
-            report.isCountRestored || maxLength.map { report.readyBefore + report.returned <= $0 } == true
+            if let maxLength, !report.isCountRestored {
+                report.readyBefore + report.returned <= maxLength
+            } else {
+                report.isCountRestored
+            }
         // A report exists only if the queue answered after the return, so the queue was not deleted.
         case .deletion: true
         case .unknownSetting, .unknownRelease: report.isCountRestored

@@ -137,26 +137,9 @@ package struct QueueBehaviour: Sendable {
     /// - Parameter since: When the message was delivered, in seconds since 1970, if it is then held for a while. Nil if
     ///   it is put back only after a failure.
     package func hazards(returning message: Message = Message(), heldSince since: Int?) -> [Hazard] {
-        var hazards = unknowns
-        if let (limit, counting) = deliveryLimit {
-            // With the default limit of RabbitMQ 4.3, it is very unlikely that one more lost connection drops a
-            // message.
-            let isLikely = counting != .lostConnections || limit < Self.defaultDeliveryLimit
-            // Where every return counts, use the higher of the two counts, because an upgrade can hide the delivery
-            // count (findings/upgrade-hides-delivery-count.sh).
-            let count = message.deliveryCount.map { counting == .lostConnections ? $0 : max($0, message.acquiredCount) }
-            let reachesLimit = count.map { $0 >= limit } ?? isLikely
-            if reachesLimit { hazards.append(.deliveryLimit(limit, counting)) }
-            if counting == .lostConnections, count.map({ $0 > limit }) ?? expectsDeadLetters(over: limit) {
-                hazards.append(.overDeliveryLimit(limit))
-            }
-        }
+        var hazards = unknowns + deliveryLimitHazards(returning: message)
         guard let since else { return hazards }
-        if let ttl = ttl(of: message) {
-            let notBefore = message.arrivedAfter.map { min($0, since) + ttl / 1_000 }
-            let latestReturn = since + Int(Self.maxHoldTime.components.seconds) + Hazard.clockMargin
-            if (notBefore ?? 0) <= latestReturn { hazards.append(.expiry(milliseconds: ttl, notBefore: notBefore)) }
-        }
+        if let expiry = expiryHazard(for: message, heldSince: since) { hazards.append(expiry) }
         // Overflow is a new risk only if the queue has consumers, or if returned messages lose their place. Otherwise
         // the queue would have dropped the same messages anyway. A quorum queue without a delivery limit requeues at
         // its end.
@@ -166,6 +149,31 @@ package struct QueueBehaviour: Sendable {
         }
         if let deletion, queue.consumers != 0 { hazards.append(deletion) }
         return hazards
+    }
+
+    private func deliveryLimitHazards(returning message: Message) -> [Hazard] {
+        guard let (limit, counting) = deliveryLimit else { return [] }
+        var hazards: [Hazard] = []
+        // With the default limit of RabbitMQ 4.3, it is very unlikely that one more lost connection drops a
+        // message.
+        let isLikely = counting != .lostConnections || limit < Self.defaultDeliveryLimit
+        // Where every return counts, use the higher of the two counts, because an upgrade can hide the delivery
+        // count (findings/upgrade-hides-delivery-count.sh).
+        let count = message.deliveryCount.map { counting == .lostConnections ? $0 : max($0, message.acquiredCount) }
+        let reachesLimit = if let count { count >= limit } else { isLikely }
+        if reachesLimit { hazards.append(.deliveryLimit(limit, counting)) }
+        guard counting == .lostConnections else { return hazards }
+        let isOverLimit = if let count { count > limit } else { expectsDeadLetters(over: limit) }
+        if isOverLimit { hazards.append(.overDeliveryLimit(limit)) }
+        return hazards
+    }
+
+    /// The hazard that a message expires while it is held; nil if it will be back in the queue before it can expire.
+    private func expiryHazard(for message: Message, heldSince since: Int) -> Hazard? {
+        guard let ttl = ttl(of: message) else { return nil }
+        let notBefore = message.arrivedAfter.map { min($0, since) + ttl / 1_000 }
+        let latestReturn = since + Int(Self.maxHoldTime.components.seconds) + Hazard.clockMargin
+        return (notBefore ?? 0) <= latestReturn ? .expiry(milliseconds: ttl, notBefore: notBefore) : nil
     }
 
     /// Whether dead letters are likely to arrive with more failed deliveries than `limit`. They are if their source

@@ -113,17 +113,22 @@ private struct BindingIndex {
         for (bindingIndex, binding) in bindings.enumerated() {
             if destinations.insert(binding.destinationScope).inserted { onePerDestination.append(bindingIndex) }
             guard isTopic || type == "direct" else { continue }
-            var branch = 0
-            for word in path(Array(binding.routingKey.utf8)) {
-                let next = branches[branch].next[word] ?? branches.count
-                if next == branches.count {
-                    branches[branch].next[word] = next
-                    branches.append(Branch(takesAny: isTopic && word == Self.anyWords))
-                }
-                branch = next
-            }
-            branches[branch].bindings.append(bindingIndex)
+            insert(bindingIndex, at: path(Array(binding.routingKey.utf8)))
         }
+    }
+
+    /// Adds a binding to the branch that the words of its key lead to, creating the branches that are missing.
+    private mutating func insert(_ bindingIndex: Int, at words: [Word]) {
+        var branch = 0
+        for word in words {
+            let next = branches[branch].next[word] ?? branches.count
+            if next == branches.count {
+                branches[branch].next[word] = next
+                branches.append(Branch(takesAny: isTopic && word == Self.anyWords))
+            }
+            branch = next
+        }
+        branches[branch].bindings.append(bindingIndex)
     }
 
     /// The bindings that match every key.
@@ -133,17 +138,19 @@ private struct BindingIndex {
     func matches(_ key: RoutingKey) -> [[Int]] {
         var activeBranches = withEmptyMatches([0])
         for word in path(key) {
-            activeBranches = withEmptyMatches(
-                activeBranches.flatMap { branchIndex in
-                    let branch = branches[branchIndex]
-                    return [
-                        branch.next[word], isTopic ? branch.next[Self.oneWord] : nil,
-                        branch.takesAny ? branchIndex : nil,
-                    ]
-                    .compactMap { $0 }
-                })
+            activeBranches = withEmptyMatches(activeBranches.flatMap { nextBranches(from: $0, for: word) })
         }
         return activeBranches.sorted().map { branches[$0].bindings }
+    }
+
+    /// The branches that one word of a key leads to: by itself, by `*`, or by staying in a `#`.
+    private func nextBranches(from branchIndex: Int, for word: Word) -> [Int] {
+        let branch = branches[branchIndex]
+        return [
+            branch.next[word], isTopic ? branch.next[Self.oneWord] : nil,
+            branch.takesAny ? branchIndex : nil,
+        ]
+        .compactMap { $0 }
     }
 
     private func path(_ key: RoutingKey) -> [Word] { isTopic ? Self.words(of: key) : [key[...]] }

@@ -101,7 +101,8 @@ package final class VhostTopology: Sendable {
     /// The queues whose dead letters certainly go to a queue, by name.
     package func deadLetterSources(of name: String) -> [String] {
         upstream(of: [name], areQueues: true).queues.map(\.wrappedValue).filter { source in
-            deadLetterRoutes(of: source)?.routes.contains { $0.certainQueues.contains(name.exact) } == true
+            guard let routes = deadLetterRoutes(of: source)?.routes else { return false }
+            return routes.contains { $0.certainQueues.contains(name.exact) }
         }.sorted()
     }
 
@@ -172,10 +173,26 @@ package final class VhostTopology: Sendable {
     /// The queues and exchanges from which messages may reach the named ones: through bindings, as unroutable messages
     /// or as dead letters. The result includes the named ones.
     package func upstream(of names: [String], areQueues: Bool) -> (queues: Set<ExactName>, exchanges: Set<ExactName>) {
-        struct Object: Hashable {
-            @ExactName var name: String
-            var isQueue = false
+        let sources = sourcesByDestination()
+        var pendingObjects = names.map { Object(name: $0, isQueue: areQueues) }
+        var seenObjects = Set(pendingObjects)
+        while let object = pendingObjects.popLast() {
+            pendingObjects += (sources[object] ?? []).filter { seenObjects.insert($0).inserted }
         }
+        return (
+            Set(seenObjects.filter(\.isQueue).map(\.name.exact)),
+            Set(seenObjects.filter { !$0.isQueue }.map(\.name.exact))
+        )
+    }
+
+    /// A queue or an exchange.
+    private struct Object: Hashable {
+        @ExactName var name: String
+        var isQueue = false
+    }
+
+    /// For each queue and exchange, those that pass messages directly to it.
+    private func sourcesByDestination() -> [Object: [Object]] {
         var sources: [Object: [Object]] = [:]
         for exchange in routing.exchanges.values where exchange.info.vhost.exact == vhost.exact {
             let destinations =
@@ -190,15 +207,7 @@ package final class VhostTopology: Sendable {
                 exchange.isEmpty ? Object(name: rules.deadLetterKey ?? "", isQueue: true) : Object(name: exchange)
             sources[destination, default: []].append(Object(name: queue.name, isQueue: true))
         }
-        var pendingObjects = names.map { Object(name: $0, isQueue: areQueues) }
-        var seenObjects = Set(pendingObjects)
-        while let object = pendingObjects.popLast() {
-            pendingObjects += (sources[object] ?? []).filter { seenObjects.insert($0).inserted }
-        }
-        return (
-            Set(seenObjects.filter(\.isQueue).map(\.name.exact)),
-            Set(seenObjects.filter { !$0.isQueue }.map(\.name.exact))
-        )
+        return sources
     }
 }
 
@@ -216,10 +225,7 @@ extension QueueBehaviour {
         if let listedBehaviour = topology?.behaviour(of: id.name.exact) {
             queue = listedBehaviour.queue
         } else {
-            queue = try await endpoint.listedQueue(id, withStatistics: false)
-            if queue.effectivePolicyDefinition == nil {
-                queue = PolicyIndex(try await endpoint.allPolicies(vhost: id.vhost), on: broker).applied(to: queue)
-            }
+            queue = try await readWithEffectivePolicy(id, at: endpoint, on: broker)
         }
         let rules = QueueRules(queue)
         if queue.consumers == nil, rules.dropsHead || rules.expires != nil || queue.autoDelete == true {
@@ -231,6 +237,15 @@ extension QueueBehaviour {
         let needsTopology = behaviour.hasDeadLetterExchange || behaviour.deliveryLimit?.counting == .lostConnections
         guard needsTopology else { return behaviour }
         return QueueBehaviour(queue, on: broker, nodes: nodes, in: try await .read(id.vhost, at: endpoint))
+    }
+
+    /// Reads a queue, and works out its effective policy if the broker does not report that.
+    private static func readWithEffectivePolicy(
+        _ id: QueueID, at endpoint: any Inspecting, on broker: EndpointCapabilities
+    ) async throws(EndpointError) -> QueueInfo {
+        let queue = try await endpoint.listedQueue(id, withStatistics: false)
+        guard queue.effectivePolicyDefinition == nil else { return queue }
+        return PolicyIndex(try await endpoint.allPolicies(vhost: id.vhost), on: broker).applied(to: queue)
     }
 
     /// The nodes with their releases; empty if the queue is not a RabbitMQ quorum queue, or the broker has only one

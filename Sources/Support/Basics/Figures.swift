@@ -95,11 +95,13 @@ package enum Figures {
     /// A label on a chart's axis, as short as possible: "2k", "2.5k", "0.1".
     package static func scale(_ value: Double) -> String {
         guard value.isFinite, value < 1e15 else { return "∞" }
-        for (scale, suffix) in units where value >= Double(scale) { return short(value / Double(scale)) + suffix }
-        return short(value)
+        for (scale, suffix) in units where value >= Double(scale) {
+            return withAtMostOneDecimal(value / Double(scale)) + suffix
+        }
+        return withAtMostOneDecimal(value)
     }
 
-    private static func short(_ value: Double) -> String {
+    private static func withAtMostOneDecimal(_ value: Double) -> String {
         value == value.rounded() || value >= 100 ? String(Int(value.rounded())) : decimal(value)
     }
 

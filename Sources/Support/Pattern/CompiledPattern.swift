@@ -56,14 +56,19 @@ final class CompiledPattern: @unchecked Sendable {
             if let code { return code }
             respellingCount += 1
             if respellingCount <= maxRespellings, respell(&bytes, after: error, at: offset) { continue }
-            var message = [UInt8](repeating: 0, count: 256)
-            let count = pcre2_get_error_message_8(error, &message, 256)
             // Respelling has made the pattern longer, but the offset must refer to the text that the user wrote.
             let addedBytes = bytes.count - originalCount
             throw Pattern.Invalid(
-                problem: String(decoding: message.prefix(max(0, Int(count))), as: UTF8.self),
+                problem: errorMessage(for: error),
                 offset: max(0, offset - addedBytes), isOnlyHere: localErrors.contains(error))
         }
+    }
+
+    private static func errorMessage(for error: Int32) -> String {
+        let maxBytes = 256
+        var message = [UInt8](repeating: 0, count: maxBytes)
+        let count = pcre2_get_error_message_8(error, &message, maxBytes)
+        return String(decoding: message.prefix(max(0, Int(count))), as: UTF8.self)
     }
 
     /// Escapes the character that caused a compile error if PCRE 8 would take it literally. Returns false for any other

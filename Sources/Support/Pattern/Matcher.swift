@@ -4,7 +4,7 @@ import Synchronization
 /// The working memory of one match, and the count of its steps.
 ///
 /// PCRE2's own match limit begins anew at each start position in a name, so it does not bound a whole match. Instead,
-/// PCRE2 calls ``step(_:)`` before each item of the pattern (pcre2callout(3), "Automatic callouts").
+/// PCRE2 calls ``countSteps(_:)`` before each item of the pattern (pcre2callout(3), "Automatic callouts").
 final class Matcher: @unchecked Sendable {
     /// The memory for backtracking in one match, in bytes.
     private static let maxMemory = 4 << 20
@@ -15,8 +15,8 @@ final class Matcher: @unchecked Sendable {
     private let context = pcre2_match_context_create_8(nil)
     private var steps = 0
     private var limit = 0
-    /// The fixed part of the cost of a step. It grows with the frame that PCRE2 copies at each backtracking point.
-    private var baseCost = 1
+    /// The fewest steps charged for one callout. It grows with the frame that PCRE2 copies at each backtracking point.
+    private var stepsPerCallout = 1
 
     private init() {
         precondition(data != nil && context != nil, "out of memory")
@@ -27,7 +27,7 @@ final class Matcher: @unchecked Sendable {
             context,
             { block, matcher in
                 guard let block, let matcher else { return PCRE2_ERROR_CALLOUT }
-                return Unmanaged<Matcher>.fromOpaque(matcher).takeUnretainedValue().step(block)
+                return Unmanaged<Matcher>.fromOpaque(matcher).takeUnretainedValue().countSteps(block)
             }, Unmanaged.passUnretained(self).toOpaque())
     }
 
@@ -37,7 +37,9 @@ final class Matcher: @unchecked Sendable {
         defer { idle.withLock { $0.append(matcher) } }
         matcher.steps = 0
         matcher.limit = limit
-        matcher.baseCost = 1 + pattern.frameSize / 512
+        // Each step copies a frame, so a pattern with large frames is charged extra steps.
+        let frameBytesPerStep = 512
+        matcher.stepsPerCallout = 1 + pattern.frameSize / frameBytesPerStep
         // Unlike the heap limit, the depth limit does not depend on the memory that earlier matches left behind.
         pcre2_set_depth_limit_8(matcher.context, UInt32(Self.maxMemory / pattern.frameSize))
         let result = withExtendedLifetime(pattern) {
@@ -52,11 +54,12 @@ final class Matcher: @unchecked Sendable {
         return (answer, matcher.steps)
     }
 
-    private func step(_ block: UnsafeMutablePointer<pcre2_callout_block_8>) -> Int32 {
+    private func countSteps(_ block: UnsafeMutablePointer<pcre2_callout_block_8>) -> Int32 {
         // Charge more for a long item and a long remaining name, because one item, such as a large character class with
         // `*`, may be compared with the whole rest of the name.
         let remainingBytes = block.pointee.subject_length - block.pointee.current_position
-        steps += baseCost + block.pointee.next_item_length * remainingBytes / 1024
+        let comparisonsPerStep = 1024
+        steps += stepsPerCallout + block.pointee.next_item_length * remainingBytes / comparisonsPerStep
         return steps > limit ? PCRE2_ERROR_CALLOUT : 0
     }
 }

@@ -7,15 +7,31 @@ extension BrokerSnapshot {
     ///
     /// With `vhost`, only that vhost is included. Items that name no vhost are placed in it, or else in "/".
     package init(_ definitions: BrokerDefinitions, file: String, vhost onlyVhost: String? = nil) {
-        let hasMirroring = definitions.policies?.contains { $0.definition["ha-mode"] != nil } == true
+        let hasMirroring = (definitions.policies ?? []).contains { $0.definition["ha-mode"] != nil }
         let version = definitions.rabbitVersion ?? (hasMirroring ? "3.13" : "4.3")
         self.init(source: file, broker: EndpointCapabilities(product: .rabbitMQ, version: version))
         isLive = false
         isVersionAssumed = definitions.rabbitVersion == nil
         let defaultVhost = onlyVhost ?? "/"
         readPolicies(definitions, defaultVhost: defaultVhost)
+        addOperatorPolicies(definitions, defaultVhost: defaultVhost)
         if let onlyVhost { policies.removeAll { $0.vhost.exact != onlyVhost.exact } }
         let index = PolicyIndex(policies, on: broker)
+        readQueues(definitions, defaultVhost: defaultVhost, policies: index)
+        readExchanges(definitions, defaultVhost: defaultVhost, policies: index)
+        readBindings(definitions, defaultVhost: defaultVhost)
+        addShovelBindings(definitions, defaultVhost: defaultVhost)
+        readForwarders(definitions, defaultVhost: defaultVhost)
+        addStandardExchanges()
+        leftOut = index.leftOut
+        guard let onlyVhost else { return }
+        queues.removeAll { $0.vhost.exact != onlyVhost.exact }
+        exchanges.removeAll { $0.vhost.exact != onlyVhost.exact }
+    }
+
+    private mutating func readQueues(
+        _ definitions: BrokerDefinitions, defaultVhost: String, policies index: PolicyIndex
+    ) {
         let defaultTypesByVhost = Dictionary((definitions.vhosts ?? []).map { ($0.name.exact, $0.defaultQueueType) }) {
             _, last in last
         }
@@ -31,6 +47,11 @@ extension BrokerSnapshot {
             queue.policy = index.matching(queue.id, PolicySubject(queueType: queue.type))?.name
             return queue
         }
+    }
+
+    private mutating func readExchanges(
+        _ definitions: BrokerDefinitions, defaultVhost: String, policies index: PolicyIndex
+    ) {
         exchanges = (definitions.exchanges ?? []).map { declared in
             var exchange = ExchangeInfo(vhost: declared.vhost ?? defaultVhost, name: declared.name)
             exchange.type = declared.type
@@ -41,12 +62,18 @@ extension BrokerSnapshot {
             exchange.policy = index.matching(exchange.id, .exchange)?.name
             return exchange
         }
+    }
+
+    private mutating func readBindings(_ definitions: BrokerDefinitions, defaultVhost: String) {
         bindings = (definitions.bindings ?? []).map {
             BindingInfo(
                 vhost: $0.vhost ?? defaultVhost, source: $0.source, destination: $0.destination,
                 destinationType: $0.destinationType, routingKey: $0.routingKey, arguments: $0.arguments)
         }
-        // A shovel that reads from an exchange binds a queue of its own when it starts.
+    }
+
+    /// Adds a binding for each shovel that reads from an exchange, because it binds a queue of its own when it starts.
+    private mutating func addShovelBindings(_ definitions: BrokerDefinitions, defaultVhost: String) {
         for shovel in definitions.parameters ?? [] where shovel.component == "shovel" {
             guard case .object(let fields) = shovel.value, let source = fields["src-exchange"]?.stringValue else {
                 continue
@@ -56,15 +83,13 @@ extension BrokerSnapshot {
                     vhost: shovel.vhost ?? defaultVhost, source: source, destination: "of the shovel \(shovel.name)",
                     routingKey: fields["src-exchange-key"]?.stringValue ?? ""))
         }
+    }
+
+    private mutating func readForwarders(_ definitions: BrokerDefinitions, defaultVhost: String) {
         let parameters = (definitions.parameters ?? []).map {
             ParameterInfo(vhost: $0.vhost ?? defaultVhost, component: $0.component, name: $0.name, value: $0.value)
         }
         forwarders = Forwarders(parameters: parameters)
-        addStandardExchanges()
-        leftOut = index.leftOut
-        guard let onlyVhost else { return }
-        queues.removeAll { $0.vhost.exact != onlyVhost.exact }
-        exchanges.removeAll { $0.vhost.exact != onlyVhost.exact }
     }
 
     private mutating func readPolicies(_ definitions: BrokerDefinitions, defaultVhost: String) {
@@ -73,6 +98,9 @@ extension BrokerSnapshot {
                 vhost: $0.vhost ?? defaultVhost, name: $0.name, pattern: $0.pattern, appliesTo: $0.appliesTo ?? "all",
                 priority: $0.priority ?? 0, definition: $0.definition)
         }
+    }
+
+    private mutating func addOperatorPolicies(_ definitions: BrokerDefinitions, defaultVhost: String) {
         for parameter in definitions.parameters ?? [] where parameter.component == "operator_policy" {
             guard case .object(let fields) = parameter.value, let pattern = fields["pattern"]?.stringValue,
                 case .object(let definition) = fields["definition"]

@@ -63,6 +63,13 @@ package struct BrokerSnapshot: Sendable {
             try await snapshot.readTraffic(
                 endpoint, vhost: vhost, holdsMessages: overview.queueTotals.messages?.value != 0)
         }
+        try await snapshot.checkVhostAccess(endpoint, vhost: vhost)
+        return snapshot
+    }
+
+    /// Records a gap for the vhosts in which the user has no permission.
+    /// - Throws: `forbidden` if that is true of all of them.
+    private mutating func checkVhostAccess(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError) {
         let vhosts = try await endpoint.vhosts().filter { vhost == nil || vhost.exact == $0.name.exact }
         let closedVhosts = vhosts.filter(\.isClosed)
         // An audit that has seen nothing must not say that all is well.
@@ -72,10 +79,9 @@ package struct BrokerSnapshot: Sendable {
         }
         if let firstClosed = closedVhosts.first {
             let others = closedVhosts.count == 1 ? "" : " and \(closedVhosts.count - 1) more"
-            snapshot.gaps.append(
+            gaps.append(
                 "Vhost \(firstClosed.name)\(others) was not checked: the user has no permission there.")
         }
-        return snapshot
     }
 
     private mutating func readTraffic(
@@ -96,14 +102,16 @@ package struct BrokerSnapshot: Sendable {
         // classic queues, which are the only ones that need it.
         let hasDurableClassicQueue = queues.contains { $0.durable == true && ($0.type ?? .classic) == .classic }
         guard holdsMessages, hasDurableClassicQueue else { return }
-        if queues.allSatisfy({ $0.messageBytes == nil }) {
-            let contents = try await endpoint.queueContents(vhost: vhost)
-            let contentsByID = Dictionary(contents.map { ($0.id, $0) }) { _, last in last }
-            for index in queues.indices {
-                guard let content = contentsByID[queues[index].id] else { continue }
-                queues[index].messageBytes = content.messageBytes
-                queues[index].messageBytesPersistent = content.messageBytesPersistent
-            }
+        if queues.allSatisfy({ $0.messageBytes == nil }) { try await readByteCounts(endpoint, vhost: vhost) }
+    }
+
+    private mutating func readByteCounts(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError) {
+        let contents = try await endpoint.queueContents(vhost: vhost)
+        let contentsByID = Dictionary(contents.map { ($0.id, $0) }) { _, last in last }
+        for index in queues.indices {
+            guard let content = contentsByID[queues[index].id] else { continue }
+            queues[index].messageBytes = content.messageBytes
+            queues[index].messageBytesPersistent = content.messageBytesPersistent
         }
     }
 

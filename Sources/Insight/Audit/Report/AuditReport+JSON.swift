@@ -28,7 +28,7 @@ extension AuditReport {
         let run: JSONValue = [
             "tool": ["driver": ["name": "warren audit", "version": .string(version), "rules": .array(rules)]],
             "invocations": [["executionSuccessful": true, "toolExecutionNotifications": .array(notifications)]],
-            "results": .array(findings.map { Self.result($0, uri: uri) }),
+            "results": .array(findings.map { Self.sarifResult($0, uri: uri) }),
             "properties": ["grade": gradeJSON],
         ]
         return ["$schema": "https://json.schemastore.org/sarif-2.1.0.json", "version": "2.1.0", "runs": [run]]
@@ -36,7 +36,7 @@ extension AuditReport {
 
     private var gradeJSON: JSONValue { grade.map { .string($0.rawValue) } ?? .null }
 
-    private static func result(_ finding: Finding, uri: String) -> JSONValue {
+    private static func sarifResult(_ finding: Finding, uri: String) -> JSONValue {
         let subject = finding.subject
         let name = subject.title + (subject.id.vhost.isEmpty ? "" : " in vhost \(subject.id.vhost)")
         let location: [String: JSONValue] = [

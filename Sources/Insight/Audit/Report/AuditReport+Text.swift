@@ -39,25 +39,34 @@ extension AuditReport {
 
     /// The lines of a Markdown document.
     package var markdown: [String] {
-        let displayName = nameFormatter
-        func row(_ cells: String...) -> String { "| " + cells.map(Self.escaped).joined(separator: " | ") + " |" }
         var lines = ["# Audit of \(Self.escaped(headline))", "", "**\(verdict)**"]
         if !remarks.isEmpty { lines += [""] + remarks.map { "- \(Self.escaped($0))" } }
-        if !findings.isEmpty {
-            lines += ["", "## Findings", "", row("Severity", "Rule", "Object", "Path", "At risk", "Change", "Drill")]
-            lines.append("| --- | --- | --- | --- | --- | --- | --- |")
-            lines += findings.map {
-                row(
-                    $0.severity.rawValue, $0.rule.rawValue, displayName($0.subject.id), $0.path.drawing, $0.loss,
-                    $0.remedy,
-                    $0.rule.drill.rawValue)
-            }
+        return lines + markdownFindings + markdownGrades
+    }
+
+    private var markdownFindings: [String] {
+        guard !findings.isEmpty else { return [] }
+        let displayName = nameFormatter
+        let header = Self.tableRow("Severity", "Rule", "Object", "Path", "At risk", "Change", "Drill")
+        let rows = findings.map {
+            Self.tableRow(
+                $0.severity.rawValue, $0.rule.rawValue, displayName($0.subject.id), $0.path.drawing, $0.loss, $0.remedy,
+                $0.rule.drill.rawValue)
         }
-        guard !grades.isEmpty else { return lines }
-        return lines + ["", "## Queues", "", row("Grade", "Meaning", "Queues"), "| --- | --- | --- |"]
-            + queuesByGrade.map { grade, queues in
-                row(grade.rawValue, grade.meaning, queues.map(displayName).joined(separator: ", "))
-            }
+        return ["", "## Findings", "", header, "| --- | --- | --- | --- | --- | --- | --- |"] + rows
+    }
+
+    private var markdownGrades: [String] {
+        guard !grades.isEmpty else { return [] }
+        let displayName = nameFormatter
+        let rows = queuesByGrade.map { grade, queues in
+            Self.tableRow(grade.rawValue, grade.meaning, queues.map(displayName).joined(separator: ", "))
+        }
+        return ["", "## Queues", "", Self.tableRow("Grade", "Meaning", "Queues"), "| --- | --- | --- |"] + rows
+    }
+
+    private static func tableRow(_ cells: String...) -> String {
+        "| " + cells.map(Self.escaped).joined(separator: " | ") + " |"
     }
 
     /// Escapes Markdown's markup, so that a queue's name cannot become a link or a picture.

@@ -43,20 +43,32 @@ package struct AuditReport: Sendable {
         let isComplete = remarks.isEmpty
         grade = isComplete ? Grade(findings) : nil
         queueCount = auditor.queuesByID.count
-        let ungradedVhosts = Set(leftOut.map(\.policy.vhost))
+        grades = Self.gradeQueues(of: auditor, by: findings, skippingVhosts: Set(leftOut.map(\.policy.vhost)))
+        if let remark = Self.remarkOnSource(of: snapshot) { remarks.append(remark) }
+        self.remarks = remarks + unusedLines.map { "Line \($0) of the ignore file matches no finding." }
+    }
+
+    private static func gradeQueues(
+        of auditor: Auditor, by findings: [Finding], skippingVhosts ungradedVhosts: Set<String>
+    ) -> [QueueID: Grade] {
         var findingsByQueue = auditor.queuesByID.mapValues { _ in [Finding]() }.filter {
             !ungradedVhosts.contains($0.key.vhost)
         }
         for finding in findings { for queue in finding.queues { findingsByQueue[queue]?.append(finding) } }
-        grades = findingsByQueue.mapValues(Grade.init)
+        return findingsByQueue.mapValues(Grade.init)
+    }
+
+    /// A caveat that follows from the kind of source: a file, LavinMQ or a single node.
+    private static func remarkOnSource(of snapshot: BrokerSnapshot) -> String? {
         if !snapshot.isLive {
-            remarks.append("A file does not include clients, messages, nodes or objects that clients declare.")
+            "A file does not include clients, messages, nodes or objects that clients declare."
         } else if snapshot.broker.product == .lavinMQ {
-            remarks.append("Transient messages and followers were not checked: LavinMQ does not report them.")
+            "Transient messages and followers were not checked: LavinMQ does not report them."
         } else if snapshot.nodes.count == 1 {
-            remarks.append("The broker has one node: if its disk fails, all messages are lost.")
+            "The broker has one node: if its disk fails, all messages are lost."
+        } else {
+            nil
         }
-        self.remarks = remarks + unusedLines.map { "Line \($0) of the ignore file matches no finding." }
     }
 
     private static func mostSevereFirst(_ findings: [Finding]) -> [Finding] {

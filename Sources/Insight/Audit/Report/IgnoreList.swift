@@ -37,15 +37,21 @@ package struct IgnoreList: Sendable {
             guard !rules.isEmpty else {
                 throw Problem(description: "line \(line): there is no rule '\(rulePattern)'; see --list-rules")
             }
-            // The last "in" that is followed by another word separates the name from the vhost.
-            let indexOfIn = words.dropLast().lastIndex(of: "in")
-            let name = words[..<(indexOfIn ?? words.endIndex)]
-            let vhost = indexOfIn.map { words[($0 + 1)...] } ?? []
-            func glob(_ words: ArraySlice<Substring>) -> Glob {
-                Glob(words.isEmpty ? "*" : words.joined(separator: " "))
-            }
-            entries.append(Entry(line: line, rules: rules, name: glob(name), vhost: glob(vhost)))
+            let (name, vhost) = Self.nameAndVhost(in: words)
+            entries.append(Entry(line: line, rules: rules, name: name, vhost: vhost))
         }
+    }
+
+    /// Parses the words after the rule, such as `orders.* in shop`. A part that is missing matches everything.
+    private static func nameAndVhost(in words: ArraySlice<Substring>) -> (name: Glob, vhost: Glob) {
+        // The last "in" that is followed by another word separates the name from the vhost.
+        let indexOfIn = words.dropLast().lastIndex(of: "in")
+        let name = words[..<(indexOfIn ?? words.endIndex)]
+        let vhost = indexOfIn.map { words[($0 + 1)...] } ?? []
+        func glob(_ words: ArraySlice<Substring>) -> Glob {
+            Glob(words.isEmpty ? "*" : words.joined(separator: " "))
+        }
+        return (glob(name), glob(vhost))
     }
 
     /// Ignores nothing.

@@ -7,44 +7,50 @@ extension Auditor {
     /// which exchanges a channel publishes to.
     var publishers: [Finding] {
         let channelsByClient = Dictionary(grouping: survey.channels) {
-            ObjectID(vhost: $0.vhost ?? "", name: Self.client($0.connectionDetails, user: $0.user))
+            ObjectID(vhost: $0.vhost ?? "", name: Self.clientName($0.connectionDetails, user: $0.user))
         }
         return channelsByClient.flatMap { client, channels in
-            func finding(_ rule: Rule, _ severity: Severity, to end: Path.Step, loss: String, remedy: String) -> Finding
-            {
-                Finding(
-                    rule: rule, severity: severity,
-                    path: Path([Path.Step(.publisher, client.name, isWeak: !end.isWeak), end]),
-                    subject: Finding.Subject(kind: .publisher, id: client), loss: loss, remedy: remedy)
+            [noConfirmsFinding(for: client, channels), unroutableDroppedFinding(for: client, channels)].compactMap {
+                $0
             }
-            func sum(_ channels: [ChannelInfo], _ counter: (MessageStats) -> Measured?) -> Int {
-                channels.reduce(nil) { Measured.sum($0, $1.messageStats.flatMap(counter)) }?.value ?? 0
-            }
-            var findings: [Finding] = []
-            let unconfirmedCount = sum(channels.filter { $0.confirm == false && $0.transactional != true }, \.publish)
-            if unconfirmedCount > 0 {
-                findings.append(
-                    finding(
-                        .noConfirms, .warning, to: Path.Step(.end, "the broker", via: "no confirms"),
-                        loss:
-                            "It has published \(unconfirmedCount.counting("message")) without confirms: those in flight are "
-                            + "silently lost when a connection or a node fails.",
-                        remedy: "Turn on publisher confirms in the client, and send unconfirmed messages again."))
-            }
-            let droppedCount = sum(channels, \.dropUnroutable)
-            if droppedCount > 0 {
-                let otherCause = otherCauseOfDrops(channels, in: client.vhost)
-                findings.append(
-                    finding(
-                        .unroutableDropped, otherCause == nil ? .critical : .warning,
-                        to: Path.Step(.end, "no queue", isWeak: true),
-                        loss: "\(droppedCount.grouped) of its messages matched no binding and were dropped"
-                            + (otherCause.map { ", unless they were \($0), which RabbitMQ also counts as dropped." }
-                                ?? "."),
-                        remedy: "Publish with mandatory and handle the returns, or add an alternate exchange."))
-            }
-            return findings
         }
+    }
+
+    private func noConfirmsFinding(for client: ObjectID, _ channels: [ChannelInfo]) -> Finding? {
+        let channelsWithoutConfirms = channels.filter { $0.confirm == false && $0.transactional != true }
+        let unconfirmedCount = Self.total(of: \.publish, in: channelsWithoutConfirms)
+        guard unconfirmedCount > 0 else { return nil }
+        return publisherFinding(
+            .noConfirms, .warning, client, to: Path.Step(.end, "the broker", via: "no confirms"),
+            loss:
+                "It has published \(unconfirmedCount.counting("message")) without confirms: those in flight are "
+                + "silently lost when a connection or a node fails.",
+            remedy: "Turn on publisher confirms in the client, and send unconfirmed messages again.")
+    }
+
+    private func unroutableDroppedFinding(for client: ObjectID, _ channels: [ChannelInfo]) -> Finding? {
+        let droppedCount = Self.total(of: \.dropUnroutable, in: channels)
+        guard droppedCount > 0 else { return nil }
+        let otherCause = otherCauseOfDrops(channels, in: client.vhost)
+        let ending = otherCause.map { ", unless they were \($0), which RabbitMQ also counts as dropped." } ?? "."
+        return publisherFinding(
+            .unroutableDropped, otherCause == nil ? .critical : .warning, client,
+            to: Path.Step(.end, "no queue", isWeak: true),
+            loss: "\(droppedCount.grouped) of its messages matched no binding and were dropped" + ending,
+            remedy: "Publish with mandatory and handle the returns, or add an alternate exchange.")
+    }
+
+    private func publisherFinding(
+        _ rule: Rule, _ severity: Severity, _ client: ObjectID, to end: Path.Step, loss: String, remedy: String
+    ) -> Finding {
+        Finding(
+            rule: rule, severity: severity,
+            path: Path([Path.Step(.publisher, client.name, isWeak: !end.isWeak), end]),
+            subject: Finding.Subject(kind: .publisher, id: client), loss: loss, remedy: remedy)
+    }
+
+    private static func total(of counter: (MessageStats) -> Measured?, in channels: [ChannelInfo]) -> Int {
+        channels.reduce(nil) { Measured.sum($0, $1.messageStats.flatMap(counter)) }?.value ?? 0
     }
 
     /// The kind of messages that the broker may count as dropped although they arrive; nil if this client can have
@@ -66,41 +72,47 @@ extension Auditor {
         if survey.forwarders.all.contains(where: { $0.consumes(queue.id) || $0.source == nil }) {
             queueConsumers.removeAll { $0.channelDetails?.peerHost == nil && !$0.isLink }
         }
-        func consumerSteps(_ consumers: [ConsumerInfo], via: String) -> [Path.Step]? {
-            guard let first = consumers.first else { return nil }
-            let others = consumers.count > 1 ? " and \(consumers.count - 1) more" : ""
-            let name = Self.client(first.channelDetails, user: first.channelDetails?.user) + others
-            return [Path.Step(.consumer, name, via: via, isWeak: true)]
+        return [autoAckFinding(for: queue, queueConsumers), noPrefetchFinding(for: queue, queueConsumers)].compactMap {
+            $0
         }
-        var findings: [Finding] = []
-        if let steps = consumerSteps(queueConsumers.filter { $0.ackRequired == false }, via: "automatic acks") {
-            findings.append(
-                finding(
-                    .autoAck, .critical, queue, behind: steps,
-                    loss: "When the consumer crashes, all deliveries that it has not processed yet are lost.",
-                    remedy: "Use manual acks in the client, and acknowledge after the work is done."))
-        }
+    }
+
+    private func autoAckFinding(for queue: AuditedQueue, _ queueConsumers: [ConsumerInfo]) -> Finding? {
+        let autoAckConsumers = queueConsumers.filter { $0.ackRequired == false }
+        guard let steps = consumerSteps(autoAckConsumers, via: "automatic acks") else { return nil }
+        return finding(
+            .autoAck, .critical, queue, behind: steps,
+            loss: "When the consumer crashes, all deliveries that it has not processed yet are lost.",
+            remedy: "Use manual acks in the client, and acknowledge after the work is done.")
+    }
+
+    private func noPrefetchFinding(for queue: AuditedQueue, _ queueConsumers: [ConsumerInfo]) -> Finding? {
         // AMQP 1.0 links are skipped, because they are limited by their credit instead of a prefetch.
         let consumersWithoutPrefetch = queueConsumers.filter {
             $0.ackRequired == true && $0.prefetchCount == 0 && !$0.isLink
                 && !limitedChannels.contains($0.channelDetails?.name ?? "")
         }
-        if let steps = consumerSteps(consumersWithoutPrefetch, via: "no prefetch") {
-            let dropsAtDeliveryLimit = queue.deliveryLimit != nil && queue.deadLetterExchange == nil
-            findings.append(
-                finding(
-                    .noPrefetch, dropsAtDeliveryLimit ? .warning : .note, queue, behind: steps,
-                    loss: "A backlog goes into the consumer's memory at once; if it crashes, "
-                        + (dropsAtDeliveryLimit
-                            ? "all those messages get closer to being dropped at the delivery limit."
-                            : "nothing is lost, but all those messages are delivered again."),
-                    remedy: "Set a prefetch in the client (basic.qos), such as 100."))
-        }
-        return findings
+        guard let steps = consumerSteps(consumersWithoutPrefetch, via: "no prefetch") else { return nil }
+        let dropsAtDeliveryLimit = queue.deliveryLimit != nil && queue.deadLetterExchange == nil
+        return finding(
+            .noPrefetch, dropsAtDeliveryLimit ? .warning : .note, queue, behind: steps,
+            loss: "A backlog goes into the consumer's memory at once; if it crashes, "
+                + (dropsAtDeliveryLimit
+                    ? "all those messages get closer to being dropped at the delivery limit."
+                    : "nothing is lost, but all those messages are delivered again."),
+            remedy: "Set a prefetch in the client (basic.qos), such as 100.")
+    }
+
+    /// The end of a finding's path, which names the first of the consumers; nil if there are none.
+    private func consumerSteps(_ consumers: [ConsumerInfo], via: String) -> [Path.Step]? {
+        guard let first = consumers.first else { return nil }
+        let others = consumers.count > 1 ? " and \(consumers.count - 1) more" : ""
+        let name = Self.clientName(first.channelDetails, user: first.channelDetails?.user) + others
+        return [Path.Step(.consumer, name, via: via, isWeak: true)]
     }
 
     /// A client name that stays the same when the client reconnects, so that an ignore file can refer to it.
-    private static func client(_ details: ChannelDetails?, user: String?) -> String {
+    private static func clientName(_ details: ChannelDetails?, user: String?) -> String {
         details?.client.given ?? "\(user ?? "?")@\(details?.peerHost ?? "?")"
     }
 }

@@ -26,8 +26,8 @@ extension Auditor {
     func deadEnd(of queue: AuditedQueue, routes: [DeadLetterRoute]) -> Finding? {
         guard let name = queue.deadLetterExchange else { return nil }
         let exchange = ObjectID(vhost: queue.id.vhost, name: name)
-        guard routing.hasExchange(exchange) else { return missing(exchange, of: queue) }
-        return routes.first { $0.queues == [] }.map { unroutable($0, exchange, of: queue) }
+        guard routing.hasExchange(exchange) else { return missingExchangeFinding(exchange, of: queue) }
+        return routes.first { $0.queues == [] }.map { unroutableFinding($0, exchange, of: queue) }
     }
 
     /// The findings about a queue's dead letters. `findings` has the findings about each queue's own settings.
@@ -35,15 +35,16 @@ extension Auditor {
         of queue: AuditedQueue, routes: [QueueID: [DeadLetterRoute]], findings: [QueueID: [Finding]]
     ) -> [Finding] {
         guard let queueRoutes = routes[queue.id] else { return [] }
-        if let finding = deadEnd(of: queue, routes: queueRoutes) ?? cycle(from: queue, routes: routes) {
+        if let finding = deadEnd(of: queue, routes: queueRoutes) ?? cycleFinding(from: queue, routes: routes) {
             return [finding]
         }
-        let unsafeTarget = queueRoutes.lazy.compactMap { self.unsafeTarget($0, of: queue, findings: findings) }.first
-        return [unsafeTarget, atMostOnce(queue)].compactMap { $0 }
+        let unsafeTarget = queueRoutes.lazy.compactMap { self.unsafeTargetFinding($0, of: queue, findings: findings) }
+            .first
+        return [unsafeTarget, atMostOnceFinding(queue)].compactMap { $0 }
     }
 
     /// The messages that a queue dead-letters, as the subject of a sentence.
-    private func letters(of queue: AuditedQueue) -> String {
+    private func deadLetterDescription(of queue: AuditedQueue) -> String {
         let expires = queue.messageTTL != nil
         return switch (expires, queue.dropsHead) {
         case (true, true): "Rejected, expired and overflowing messages"
@@ -57,16 +58,16 @@ extension Auditor {
     /// audited, because clients may declare the missing objects at run time.
     private func fate(in queue: AuditedQueue) -> (severity: Severity, words: String) {
         if queue.keepsDeadLetters {
-            return (.warning, "\(letters(of: queue)) pile up in the queue, where no consumer gets them")
+            return (.warning, "\(deadLetterDescription(of: queue)) pile up in the queue, where no consumer gets them")
         }
-        return (survey.isLive ? .critical : .warning, "\(letters(of: queue)) are dropped")
+        return (survey.isLive ? .critical : .warning, "\(deadLetterDescription(of: queue)) are dropped")
     }
 
     private func step(to exchange: String, isWeak: Bool = false) -> Path.Step {
         Path.Step(.exchange, exchange, via: "dead letters", isWeak: isWeak)
     }
 
-    private func missing(_ exchange: ObjectID, of queue: AuditedQueue) -> Finding {
+    private func missingExchangeFinding(_ exchange: ObjectID, of queue: AuditedQueue) -> Finding {
         let (severity, words) = fate(in: queue)
         return finding(
             .deadLetterMissing, severity, queue, behind: [step(to: exchange.name, isWeak: true)],
@@ -76,7 +77,7 @@ extension Auditor {
                 + addingSafeQueue(named: exchange.name + ".dead-letters", behind: exchange))
     }
 
-    private func unroutable(_ route: DeadLetterRoute, _ exchange: ObjectID, of queue: AuditedQueue) -> Finding {
+    private func unroutableFinding(_ route: DeadLetterRoute, _ exchange: ObjectID, of queue: AuditedQueue) -> Finding {
         let (severity, words) = fate(in: queue)
         let type = routing.exchanges[exchange]?.type
         let catchAllKey = type == "topic" ? "#" : nil
@@ -103,7 +104,7 @@ extension Auditor {
 
     /// Finds a dead-letter cycle. The broker does not dead-letter a message into a queue that has dead-lettered it
     /// before, unless a consumer has rejected it since.
-    private func cycle(from start: AuditedQueue, routes: [QueueID: [DeadLetterRoute]]) -> Finding? {
+    private func cycleFinding(from start: AuditedQueue, routes: [QueueID: [DeadLetterRoute]]) -> Finding? {
         var queue = start
         var steps = [Path.Step]()
         for _ in 0..<Self.maxCycleLength {
@@ -119,13 +120,14 @@ extension Auditor {
                 let nextQueue = queuesByID[QueueID(vhost: start.id.vhost, name: name)]
             else { return nil }
             steps += [step(to: exchange), Path.Step(.queue, name, via: route.key ?? "", isWeak: nextQueue === start)]
-            if nextQueue === start { return cycle(from: start, through: steps, lastQueue: queue) }
+            if nextQueue === start { return cycleFinding(from: start, through: steps, lastQueue: queue) }
             queue = nextQueue
         }
         return nil
     }
 
-    private func cycle(from start: AuditedQueue, through steps: [Path.Step], lastQueue: AuditedQueue) -> Finding {
+    private func cycleFinding(from start: AuditedQueue, through steps: [Path.Step], lastQueue: AuditedQueue) -> Finding
+    {
         let isByLimit = start.messageTTL == nil && !start.dropsHead
         let cause =
             if let ttl = start.messageTTL {
@@ -145,29 +147,37 @@ extension Auditor {
     }
 
     /// A finding if every target queue of the route can lose messages in a way that the source `queue` cannot.
-    private func unsafeTarget(_ route: DeadLetterRoute, of queue: AuditedQueue, findings: [QueueID: [Finding]])
+    private func unsafeTargetFinding(_ route: DeadLetterRoute, of queue: AuditedQueue, findings: [QueueID: [Finding]])
         -> Finding?
     {
         let targets = route.queueIDs(in: queue.id.vhost)
         guard let exchange = queue.deadLetterExchange else { return nil }
-        let rulesOfSource = (findings[queue.id] ?? []).map(\.rule)
         var reasons: [String] = []
         for id in targets {
-            guard let target = queuesByID[id] else { return nil }
-            let weakness = findings[id]?.first { Self.weaknesses[$0.rule] != nil && !rulesOfSource.contains($0.rule) }
-            // A full target nacks a dead letter, which is then lost unless the source dead-letters at least once.
-            let refuses = target.limitsLength && target.refusesWhenFull && !queue.keepsDeadLetters && target !== queue
-            guard let reason = weakness.flatMap({ Self.weaknesses[$0.rule] }) ?? (refuses ? "is full" : nil) else {
-                return nil
-            }
+            guard let target = queuesByID[id],
+                let reason = weakness(of: target, comparedWith: queue, findings: findings)
+            else { return nil }
             reasons.append(reason)
         }
         guard let target = targets.first, let reason = reasons.first else { return nil }
         return finding(
             .deadLetterUnsafe, .warning, queue,
             behind: [step(to: exchange), Path.Step(.queue, target.name, via: route.key ?? "", isWeak: true)],
-            loss: "\(letters(of: queue)) go to \(target.name), and are lost when that queue \(reason).",
+            loss: "\(deadLetterDescription(of: queue)) go to \(target.name), and are lost when that queue \(reason).",
             remedy: "Make \(target.name) as safe as this queue, with no length limit.")
+    }
+
+    /// When `target` loses dead letters that were safe in `source`, such as "is full"; nil if it is as safe.
+    private func weakness(of target: AuditedQueue, comparedWith source: AuditedQueue, findings: [QueueID: [Finding]])
+        -> String?
+    {
+        let rulesOfSource = (findings[source.id] ?? []).map(\.rule)
+        for finding in findings[target.id] ?? [] where !rulesOfSource.contains(finding.rule) {
+            if let weakness = Self.weaknesses[finding.rule] { return weakness }
+        }
+        // A full target nacks a dead letter, which is then lost unless the source dead-letters at least once.
+        let refuses = target.limitsLength && target.refusesWhenFull && !source.keepsDeadLetters && target !== source
+        return refuses ? "is full" : nil
     }
 
     /// For each rule, the event in which a queue with that finding loses the dead letters that it holds.
@@ -176,7 +186,7 @@ extension Auditor {
         .singleCopy: "loses its only node", .oneMember: "loses its only node", .queueExpiry: "expires unused",
     ]
 
-    private func atMostOnce(_ queue: AuditedQueue) -> Finding? {
+    private func atMostOnceFinding(_ queue: AuditedQueue) -> Finding? {
         guard queue.kind == .quorum, !queue.keepsDeadLetters, let exchange = queue.deadLetterExchange else {
             return nil
         }

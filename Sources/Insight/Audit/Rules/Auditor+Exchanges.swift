@@ -16,8 +16,9 @@ extension Auditor {
         let fallbackExchanges = Set(deadLetterExchanges + alternateExchanges)
         return routing.exchanges.values.filter { !$0.info.name.isEmpty }.flatMap { exchange in
             [
-                alternate(of: exchange), fallbackExchanges.contains(exchange.info.id) ? nil : unbound(exchange),
-                transient(exchange),
+                brokenAlternateFinding(for: exchange),
+                fallbackExchanges.contains(exchange.info.id) ? nil : unboundFinding(exchange),
+                transientFinding(exchange),
             ]
             .compactMap { $0 }
         }
@@ -34,33 +35,43 @@ extension Auditor {
             changes: offered(changes), queues: queues)
     }
 
-    private func unbound(_ exchange: RoutingExchange) -> Finding? {
+    private func unboundFinding(_ exchange: RoutingExchange) -> Finding? {
         let info = exchange.info
         guard exchange.alternate == nil, queues(from: info.id, key: nil) == [] else { return nil }
-        // An exchange's bindings may come and go with its subscribers, so only traffic proves that messages are lost.
-        let hasReceived = (info.publishIn?.value ?? 0) > 0
-        let isReceiving = (info.publishIn?.rate ?? 0) > 0
-        let hasNeverRouted = (info.publishOut?.value ?? 0) == 0
-        let showsLoss = isReceiving || hasNeverRouted
-        let isUsed = hasReceived && showsLoss
+        let isUsed = trafficShowsLoss(at: info)
         let isExempt = info.name.hasPrefix("amq.") || info.internal == true
         guard isUsed || !isExempt else { return nil }
-        let newAlternate = ObjectID(vhost: info.vhost, name: info.name + ".unrouted")
-        let canAddAlternate = survey.broker.hasPolicies && !info.name.hasPrefix("amq.")
         return finding(
             .unboundExchange, isUsed ? .warning : .note, info, behind: [Path.Step(.end, "no queue", isWeak: true)],
             loss: "\(isUsed ? "Clients publish here, and every" : "Until a queue is bound, every") message without "
                 + "mandatory is confirmed and dropped.",
             remedy: "Bind a queue, or add an alternate exchange.",
-            changes: canAddAlternate
-                ? [.declareFanout(newAlternate)] + addingSafeQueue(named: newAlternate.name, behind: newAlternate) + [
-                    policies.adding(
-                        ["alternate-exchange": .string(newAlternate.name)], to: info.id, among: "exchanges",
-                        whosePolicyIs: info.policy)
-                ] : [])
+            changes: addingAlternate(to: info))
     }
 
-    private func alternate(of exchange: RoutingExchange) -> Finding? {
+    /// Whether clients publish to an exchange that has no bindings. Bindings may come and go with subscribers, so only
+    /// traffic proves that messages are lost.
+    private func trafficShowsLoss(at info: ExchangeInfo) -> Bool {
+        let hasReceived = (info.publishIn?.value ?? 0) > 0
+        let isReceiving = (info.publishIn?.rate ?? 0) > 0
+        let hasNeverRouted = (info.publishOut?.value ?? 0) == 0
+        let showsLoss = isReceiving || hasNeverRouted
+        return hasReceived && showsLoss
+    }
+
+    /// The steps that give an exchange an alternate exchange with a queue; empty if no policy can do that.
+    private func addingAlternate(to info: ExchangeInfo) -> [FixStep] {
+        guard survey.broker.hasPolicies, !info.name.hasPrefix("amq.") else { return [] }
+        let newAlternate = ObjectID(vhost: info.vhost, name: info.name + ".unrouted")
+        let policyStep = policies.adding(
+            ["alternate-exchange": .string(newAlternate.name)], to: info.id, among: "exchanges",
+            whosePolicyIs: info.policy)
+        return [.declareFanout(newAlternate)] + addingSafeQueue(named: newAlternate.name, behind: newAlternate) + [
+            policyStep
+        ]
+    }
+
+    private func brokenAlternateFinding(for exchange: RoutingExchange) -> Finding? {
         let info = exchange.info
         // A policy that matches all exchanges also sets an alternate on the alternate exchange itself and on unused
         // `amq.*` exchanges, so skip those. Also skip a fanout with bindings, which routes every message.
@@ -71,39 +82,33 @@ extension Auditor {
         let id = ObjectID(vhost: info.vhost, name: name)
         let exists = routing.hasExchange(id)
         guard !exists || queues(from: id, key: nil) == [] else { return nil }
-        let type = routing.exchanges[id]?.type
         let absence = survey.isLive ? "does not exist" : "is not in the file"
         let reason = exists ? "leads to no queue" : absence
-        let queueAndBinding = addingSafeQueue(named: name, behind: id, key: type == "topic" ? "#" : "")
-        let changes: [FixStep] =
-            if !exists {
-                [.declareFanout(id)] + queueAndBinding
-            } else if type == "fanout" || type == "topic" {
-                queueAndBinding
-            } else {
-                []
-            }
         return finding(
             .brokenAlternate, .warning, info,
             behind: [Path.Step(.exchange, name, via: "unroutable", isWeak: !exists)]
                 + (exists ? [Path.Step(.end, "no queue", isWeak: true)] : []),
             loss: "A message that matches no binding is dropped: the alternate exchange \(name) \(reason).",
             remedy: exists ? "Bind a queue to \(name)." : "Declare \(name) and bind a queue to it.",
-            changes: changes)
+            changes: repairingAlternate(id, exists: exists))
     }
 
-    private func transient(_ exchange: RoutingExchange) -> Finding? {
+    /// The steps that make an alternate exchange lead to a queue; empty if no binding would match every message.
+    private func repairingAlternate(_ id: ObjectID, exists: Bool) -> [FixStep] {
+        let type = routing.exchanges[id]?.type
+        let queueAndBinding = addingSafeQueue(named: id.name, behind: id, key: type == "topic" ? "#" : "")
+        guard exists else { return [.declareFanout(id)] + queueAndBinding }
+        return type == "fanout" || type == "topic" ? queueAndBinding : []
+    }
+
+    private func transientFinding(_ exchange: RoutingExchange) -> Finding? {
         guard exchange.info.durable == false else { return nil }
         let durableBindings = exchange.bindings.filter {
             $0.destinationType == .queue
                 && queuesByID[QueueID(vhost: $0.vhost, name: $0.destination)]?.isDurable == true
         }
         guard let firstBinding = durableBindings.first else { return nil }
-        // A Warren cluster and RabbitMQ 4.3 keep all declarations in a Raft log, so transient exchanges survive a
-        // restart. The `durability` drill shows this.
-        let survivesRestart =
-            survey.broker.product == .warren
-            ? nodes.count > 1 : survey.broker.isRabbitMQ4 && survey.broker.isAtLeast(4, 3)
+        let survivesRestart = keepsTransientExchanges
         return finding(
             .transientExchange, survivesRestart ? .note : .warning, exchange.info,
             behind: [Path.Step(.queue, firstBinding.destination, via: firstBinding.routingKey)],
@@ -113,5 +118,12 @@ extension Auditor {
                     + "queues are bound again.",
             remedy: "Recreate the exchange as durable.",
             queues: Set(durableBindings.map { QueueID(vhost: $0.vhost, name: $0.destination) }).sorted())
+    }
+
+    /// A Warren cluster and RabbitMQ 4.3 keep all declarations in a Raft log, so transient exchanges survive a restart.
+    /// The `durability` drill shows this.
+    private var keepsTransientExchanges: Bool {
+        if survey.broker.product == .warren { return nodes.count > 1 }
+        return survey.broker.isRabbitMQ4 && survey.broker.isAtLeast(4, 3)
     }
 }

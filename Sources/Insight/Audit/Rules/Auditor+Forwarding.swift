@@ -20,7 +20,7 @@ extension Auditor {
             return ids.contains { vhosts.contains($0.vhost.exact) }
         }
         let findings = auditedForwarders.flatMap {
-            [withoutTarget($0), unconfirmed($0), backlog(of: $0)].compactMap { $0 }
+            [missingTargetFinding($0), unconfirmedFinding($0), deletedBacklogFinding(for: $0)].compactMap { $0 }
         }
         return findings.uniqued(on: \.key)
     }
@@ -38,7 +38,7 @@ extension Auditor {
             subject: Finding.Subject(kind: kind, id: forwarder.id), loss: loss, remedy: remedy)
     }
 
-    private func withoutTarget(_ shovel: Forwarder) -> Finding? {
+    private func missingTargetFinding(_ shovel: Forwarder) -> Finding? {
         guard shovel.kind == .shovel, let end = shovel.destination, let route = routing.route(of: shovel),
             route.isComplete, route.queues.isEmpty
         else { return nil }
@@ -58,7 +58,7 @@ extension Auditor {
             remedy: "Declare the queue again, and then restart the shovel.")
     }
 
-    private func unconfirmed(_ forwarder: Forwarder) -> Finding? {
+    private func unconfirmedFinding(_ forwarder: Forwarder) -> Finding? {
         guard let mode = forwarder.ackMode, mode != "on-confirm" else { return nil }
         return finding(
             .forwardingUnconfirmed, .warning, forwarder,
@@ -66,7 +66,7 @@ extension Auditor {
             remedy: "Set its ack-mode to on-confirm.")
     }
 
-    private func backlog(of forwarder: Forwarder) -> Finding? {
+    private func deletedBacklogFinding(for forwarder: Forwarder) -> Finding? {
         guard survey.broker.product == .rabbitMQ, forwarder.deletesBacklog == true else { return nil }
         if forwarder.kind == .shovel {
             return finding(

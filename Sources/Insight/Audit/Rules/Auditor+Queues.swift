@@ -5,100 +5,106 @@ import WarrenTopology
 extension Auditor {
     /// Findings about messages that are lost in a restart, or when the queue is deleted.
     func lifetime(of queue: AuditedQueue) -> [Finding] {
-        guard queue.isDurable else {
-            return [
-                finding(
-                    .transientQueue, queue.isTemporary ? .note : .critical, queue,
-                    loss: queue.isTemporary
-                        ? "The queue is temporary: its messages are lost when its consumers leave or its node restarts."
-                        : "The queue is not durable: all its messages are lost when its node restarts.",
-                    remedy: "Recreate it as durable\(queue.isTemporary ? " or exclusive" : ""). RabbitMQ 4.3 "
-                        + "refuses transient queues that are not exclusive, unless it is configured to permit them.")
-            ]
-        }
-        var findings: [Finding] = []
+        guard queue.isDurable else { return [transientQueueFinding(for: queue)] }
+        return [transientMessagesFinding(for: queue), autoDeleteFinding(for: queue), queueExpiryFinding(for: queue)]
+            .compactMap { $0 }
+    }
+
+    private func transientQueueFinding(for queue: AuditedQueue) -> Finding {
+        finding(
+            .transientQueue, queue.isTemporary ? .note : .critical, queue,
+            loss: queue.isTemporary
+                ? "The queue is temporary: its messages are lost when its consumers leave or its node restarts."
+                : "The queue is not durable: all its messages are lost when its node restarts.",
+            remedy: "Recreate it as durable\(queue.isTemporary ? " or exclusive" : ""). RabbitMQ 4.3 "
+                + "refuses transient queues that are not exclusive, unless it is configured to permit them.")
+    }
+
+    private func transientMessagesFinding(for queue: AuditedQueue) -> Finding? {
         // Compare byte counts rather than `messages` and `messages_persistent`. RabbitMQ keeps those two in different
         // tables that may be updated at different times, whereas both byte counts are in the same table.
-        if queue.kind == .classic, !collectsLog(queue), let totalBytes = queue.info.messageBytes,
+        guard queue.kind == .classic, !collectsLog(queue), let totalBytes = queue.info.messageBytes,
             let persistentBytes = queue.info.messageBytesPersistent,
             totalBytes > persistentBytes, persistentBytes >= 0
-        {
-            findings.append(
-                finding(
-                    .transientMessages, .critical, queue,
-                    loss:
-                        "\((totalBytes - persistentBytes).grouped) of its \(totalBytes.counting("byte")) are transient messages: they are lost "
-                        + "when its node restarts.",
-                    remedy: "Publish with delivery_mode 2, or use a quorum queue, which stores every message."))
-        }
-        if queue.info.autoDelete == true {
-            findings.append(
-                finding(
-                    .autoDeleteQueue, .warning, queue,
-                    loss: "The queue is durable, but deleted with all its messages when its last consumer leaves.",
-                    remedy: "Recreate it without auto-delete."))
-        }
+        else { return nil }
+        return finding(
+            .transientMessages, .critical, queue,
+            loss:
+                "\((totalBytes - persistentBytes).grouped) of its \(totalBytes.counting("byte")) are transient messages: they are lost "
+                + "when its node restarts.",
+            remedy: "Publish with delivery_mode 2, or use a quorum queue, which stores every message.")
+    }
+
+    private func autoDeleteFinding(for queue: AuditedQueue) -> Finding? {
+        guard queue.info.autoDelete == true else { return nil }
+        return finding(
+            .autoDeleteQueue, .warning, queue,
+            loss: "The queue is durable, but deleted with all its messages when its last consumer leaves.",
+            remedy: "Recreate it without auto-delete.")
+    }
+
+    private func queueExpiryFinding(for queue: AuditedQueue) -> Finding? {
         // Skip MQTT queues, because the plugin sets their expiry to end the client's session.
-        if let expires = queue.expires, queue.info.mqttClient == nil {
-            findings.append(
-                finding(
-                    .queueExpiry, .note, queue,
-                    loss: "After \(expires.asDuration) without a consumer the queue is deleted; its messages are not "
-                        + "dead-lettered.",
-                    remedy: "Remove \(queue.declares("expires") ? "x-expires" : "expires from its policy"), unless the "
-                        + "queue is meant to be temporary."))
-        }
-        return findings
+        guard let expires = queue.expires, queue.info.mqttClient == nil else { return nil }
+        return finding(
+            .queueExpiry, .note, queue,
+            loss: "After \(expires.asDuration) without a consumer the queue is deleted; its messages are not "
+                + "dead-lettered.",
+            remedy: "Remove \(queue.declares("expires") ? "x-expires" : "expires from its policy"), unless the "
+                + "queue is meant to be temporary.")
     }
 
     /// Whether the queue receives only the broker's log. Transient messages and limits are not reported for such a
     /// queue, because the broker publishes its log as transient messages without confirms, and the log never ends.
     private func collectsLog(_ queue: AuditedQueue) -> Bool {
-        routing.bindingsToQueue[queue.id]?.allSatisfy { $0.source == ExchangeInfo.logName } == true
+        guard let bindings = routing.bindingsToQueue[queue.id] else { return false }
+        return bindings.allSatisfy { $0.source == ExchangeInfo.logName }
     }
 
     /// Findings about messages that are dropped at a limit because the queue has no dead-letter exchange. `sources` are
     /// the queues that dead-letter into it.
     func limits(of queue: AuditedQueue, deadLettersFrom sources: [AuditedQueue]) -> [Finding] {
         guard queue.deadLetterExchange == nil, !queue.isTemporary, !collectsLog(queue) else { return [] }
-        let holdsDeadLetters = !sources.isEmpty
-        var findings: [Finding] = []
-        if queue.dropsHead {
-            let limits = [queue.maxLength?.counting("message"), queue.maxBytes?.counting("byte")].compactMap { $0 }
-            // In a classic queue the argument wins, so no policy can change its overflow behaviour.
-            let hasFixedOverflow = queue.kind == .classic && queue.declares("overflow")
-            let changes =
-                hasFixedOverflow || deadLetterConflict(of: queue) != nil
-                ? addingDeadLetters(to: queue) : setting(["overflow": "reject-publish"], of: queue)
-            findings.append(
-                finding(
-                    // Dropping by default surprises people, but an explicit `drop-head` is intended, so it is only a
-                    // note.
-                    .dropHead, queue.overflow == "drop-head" ? .note : .warning, queue,
-                    loss: "Beyond \(limits.joined(separator: " or ")) the oldest messages are dropped, although they "
-                        + "were confirmed."
-                        + (hasPriorities(queue)
-                            ? " If messages have priorities, the most urgent one is dropped first." : ""),
-                    // For a dead-letter queue, reject-publish does not help, because most source queues ignore the
-                    // nack.
-                    remedy: holdsDeadLetters
-                        ? "Remove the limit: a full queue also loses the dead letters that it refuses."
-                        : deadLetterConflict(of: queue)
-                            ?? "Set overflow to reject-publish, so that publishers get a nack, or add a dead-letter exchange.",
-                    changes: holdsDeadLetters ? [] : changes))
-        }
-        if let ttl = queue.messageTTL {
-            findings.append(
-                finding(
-                    .messageExpiry, .note, queue,
-                    loss: ttl == 0
-                        ? "A message is dropped unless a consumer takes it at once."
-                        : "A message that waits longer than \(ttl.asDuration) is dropped.",
-                    remedy: deadLetterConflict(of: queue)
-                        ?? "Add a dead-letter exchange, unless old messages are worthless.",
-                    changes: addingDeadLetters(to: queue)))
-        }
-        return findings + [deliveryLimit(of: queue, deadLettersFrom: sources)].compactMap { $0 }
+        return [
+            dropHeadFinding(for: queue, holdsDeadLetters: !sources.isEmpty), messageExpiryFinding(for: queue),
+            deliveryLimitFinding(for: queue, deadLettersFrom: sources),
+        ].compactMap { $0 }
+    }
+
+    private func dropHeadFinding(for queue: AuditedQueue, holdsDeadLetters: Bool) -> Finding? {
+        guard queue.dropsHead else { return nil }
+        let limits = [queue.maxLength?.counting("message"), queue.maxBytes?.counting("byte")].compactMap { $0 }
+        // In a classic queue the argument wins, so no policy can change its overflow behaviour.
+        let hasFixedOverflow = queue.kind == .classic && queue.declares("overflow")
+        let changes =
+            hasFixedOverflow || deadLetterConflict(of: queue) != nil
+            ? addingDeadLetters(to: queue) : setting(["overflow": "reject-publish"], of: queue)
+        // Dropping by default surprises people, but an explicit `drop-head` is intended, so it is only a note.
+        let severity: Severity = queue.overflow == "drop-head" ? .note : .warning
+        return finding(
+            .dropHead, severity, queue,
+            loss: "Beyond \(limits.joined(separator: " or ")) the oldest messages are dropped, although they "
+                + "were confirmed."
+                + (hasPriorities(queue)
+                    ? " If messages have priorities, the most urgent one is dropped first." : ""),
+            // For a dead-letter queue, reject-publish does not help, because most source queues ignore the nack.
+            remedy: holdsDeadLetters
+                ? "Remove the limit: a full queue also loses the dead letters that it refuses."
+                : deadLetterConflict(of: queue)
+                    ?? "Set overflow to reject-publish, so that publishers get a nack, or add a dead-letter exchange.",
+            changes: holdsDeadLetters ? [] : changes)
+    }
+
+    private func messageExpiryFinding(for queue: AuditedQueue) -> Finding? {
+        guard let ttl = queue.messageTTL else { return nil }
+        return finding(
+            .messageExpiry, .note, queue,
+            loss: ttl == 0
+                ? "A message is dropped unless a consumer takes it at once."
+                : "A message that waits longer than \(ttl.asDuration) is dropped.",
+            remedy: deadLetterConflict(of: queue)
+                ?? "Add a dead-letter exchange, unless old messages are worthless.",
+            changes: addingDeadLetters(to: queue))
     }
 
     /// Whether a queue has priorities. Since RabbitMQ 4.3, every quorum queue does.
@@ -119,7 +125,7 @@ extension Auditor {
         ]
     }
 
-    private func deliveryLimit(of queue: AuditedQueue, deadLettersFrom sources: [AuditedQueue]) -> Finding? {
+    private func deliveryLimitFinding(for queue: AuditedQueue, deadLettersFrom sources: [AuditedQueue]) -> Finding? {
         guard let limit = queue.deliveryLimit else { return nil }
         let isDefault = !queue.has("delivery-limit")
         let fate =
@@ -131,13 +137,7 @@ extension Auditor {
                 remedy: deadLetterConflict(of: queue) ?? "Add a dead-letter exchange.",
                 changes: addingDeadLetters(to: queue))
         }
-        // Since RabbitMQ 4.3, a dead letter keeps its delivery count (findings/dead-letter-arrives-over-limit.sh).
-        let keepsCount = survey.broker.product == .rabbitMQ && survey.broker.isAtLeast(4, 3)
-        let sourceOverLimit = sources.first { keepsCount && ($0.deliveryLimit ?? -1) >= limit }
-        let overLimitLoss = sourceOverLimit.map {
-            "A message that has exceeded the delivery limit of \($0.name) is already over this queue's limit of \(limit). "
-                + "It is dropped as soon as a client puts it back, even one that only browses."
-        }
+        let overLimitLoss = lossOnArrival(from: sources, overLimit: limit)
         // This is itself a dead-letter queue, so suggest lifting its limit rather than adding yet another such queue.
         let canLift = survey.broker.product == .warren || survey.broker.isRabbitMQ4
         return finding(
@@ -147,6 +147,17 @@ extension Auditor {
                 ? "Set its delivery limit to \(liftedDeliveryLimit) (unlimited)." : "Remove its delivery limit.",
             changes: canLift && !queue.declares("delivery-limit")
                 ? setting(["delivery-limit": .integer(liftedDeliveryLimit)], of: queue) : [])
+    }
+
+    /// Describes the loss if dead letters from one of the `sources` arrive already over the delivery limit.
+    private func lossOnArrival(from sources: [AuditedQueue], overLimit limit: Int) -> String? {
+        // Since RabbitMQ 4.3, a dead letter keeps its delivery count (findings/dead-letter-arrives-over-limit.sh).
+        let keepsCount = survey.broker.product == .rabbitMQ && survey.broker.isAtLeast(4, 3)
+        let sourceOverLimit = sources.first { keepsCount && ($0.deliveryLimit ?? -1) >= limit }
+        return sourceOverLimit.map {
+            "A message that has exceeded the delivery limit of \($0.name) is already over this queue's limit of \(limit). "
+                + "It is dropped as soon as a client puts it back, even one that only browses."
+        }
     }
 
     /// The policy that matches the queue and sets a dead-letter exchange, whether or not it is in effect.

@@ -11,12 +11,12 @@ extension Auditor {
         let onlineCount = queue.info.online?.count
         let hasMajority = memberCount == 0 || (onlineCount ?? memberCount) * 2 > memberCount
         guard hasMajority, !["down", "crashed", "stopped", "minority"].contains(queue.info.state) else {
-            return [down(queue)]
+            return [queueDownFinding(queue)]
         }
-        return queue.kind == .classic ? mirrors(of: queue) : [members(of: queue)].compactMap { $0 }
+        return queue.kind == .classic ? mirrorFindings(for: queue) : [membershipFinding(for: queue)].compactMap { $0 }
     }
 
-    private func down(_ queue: AuditedQueue) -> Finding {
+    private func queueDownFinding(_ queue: AuditedQueue) -> Finding {
         let offlineMembers = queue.info.members.map { $0.filter { queue.info.online?.contains($0) == false } }
         let names = (offlineMembers ?? [queue.info.node].compactMap { $0 }).joined(separator: ", ")
         return finding(
@@ -27,19 +27,11 @@ extension Auditor {
             remedy: names.isEmpty ? "Look at the logs of its nodes." : "Start \(names).")
     }
 
-    private func members(of queue: AuditedQueue) -> Finding? {
-        let declaredSize = ["x-quorum-initial-group-size", "x-initial-cluster-size"].lazy
-            .compactMap { queue.info.arguments[$0]?.integerValue }.first
-        guard let memberCount = queue.info.members?.count ?? (survey.isLive ? nil : declaredSize), memberCount > 0
-        else { return nil }
+    private func membershipFinding(for queue: AuditedQueue) -> Finding? {
+        guard let memberCount = memberCount(of: queue), memberCount > 0 else { return nil }
         let members = queue.info.members ?? []
         let offlineMembers = members.filter { queue.info.online?.contains($0) == false }
-        let candidateNodes = survey.nodes.filter { $0.running == true && !members.contains($0.name) }
-        let canGrow = queue.kind == .quorum && survey.broker.changesReplicas && offlineMembers.isEmpty
-        let membersToAdd = max(0, Self.safeMembers - memberCount)
-        let additions =
-            canGrow && candidateNodes.count >= membersToAdd
-            ? candidateNodes.prefix(membersToAdd).map { FixStep.addMember(queue.id, node: $0.name) } : []
+        let additions = offlineMembers.isEmpty ? addingMembers(to: queue, memberCount: memberCount) : []
         let growthAdvice =
             "Give it three members on three nodes (rabbitmq-\(queue.kind == .quorum ? "queues add_member" : "streams add_replica"))."
         if memberCount == 1 {
@@ -60,44 +52,79 @@ extension Auditor {
             changes: additions)
     }
 
-    private func mirrors(of queue: AuditedQueue) -> [Finding] {
-        let mirrors = queue.info.mirrors ?? []
+    /// The number of members that the broker reports or, for a file, that the queue's arguments ask for.
+    private func memberCount(of queue: AuditedQueue) -> Int? {
+        if let members = queue.info.members { return members.count }
+        guard !survey.isLive else { return nil }
+        return ["x-quorum-initial-group-size", "x-initial-cluster-size"].lazy
+            .compactMap { queue.info.arguments[$0]?.integerValue }.first
+    }
+
+    /// The steps that grow a quorum queue to a safe number of members; empty if too few nodes are running for that.
+    private func addingMembers(to queue: AuditedQueue, memberCount: Int) -> [FixStep] {
+        guard queue.kind == .quorum, survey.broker.changesReplicas else { return [] }
+        let members = queue.info.members ?? []
+        let candidateNodes = survey.nodes.filter { $0.running == true && !members.contains($0.name) }
+        let membersToAdd = max(0, Self.safeMembers - memberCount)
+        guard candidateNodes.count >= membersToAdd else { return [] }
+        return candidateNodes.prefix(membersToAdd).map { FixStep.addMember(queue.id, node: $0.name) }
+    }
+
+    private func mirrorFindings(for queue: AuditedQueue) -> [Finding] {
         // A file may be imported into a release that has mirrors.
         let mayMirror = survey.broker.mirrorsQueues || !survey.isLive
         let hasPolicy = queue.policy["ha-mode"] != nil && mayMirror
-        var findings: [Finding] = []
-        if mirrors.isEmpty, nodes.count > 1, queue.info.autoDelete != true {
-            findings.append(
-                finding(
-                    .singleCopy, .warning, queue,
-                    loss:
-                        "Its messages are only on \(queue.info.node ?? "one node"): they are lost with that disk, and "
-                        + "the queue accepts none while that node is down.",
-                    remedy: "Convert it to a quorum queue (warren messages convert)."))
+        var findings = [singleCopyFinding(for: queue)]
+        if hasPolicy {
+            findings += [mirroredQueueFinding(for: queue), manualSyncFinding(for: queue), outOfSyncFinding(for: queue)]
         }
-        guard hasPolicy else { return findings }
-        findings.append(
-            finding(
-                .mirroredQueue, .note, queue,
-                loss: "After an upgrade to RabbitMQ 4 the queue has no mirrors: one disk failure loses its messages.",
-                remedy: "Convert it to a quorum queue before the upgrade (warren messages convert)."))
+        return findings.compactMap { $0 }
+    }
+
+    private func singleCopyFinding(for queue: AuditedQueue) -> Finding? {
+        let mirrors = queue.info.mirrors ?? []
+        guard mirrors.isEmpty, nodes.count > 1, queue.info.autoDelete != true else { return nil }
+        return finding(
+            .singleCopy, .warning, queue,
+            loss:
+                "Its messages are only on \(queue.info.node ?? "one node"): they are lost with that disk, and "
+                + "the queue accepts none while that node is down.",
+            remedy: "Convert it to a quorum queue (warren messages convert).")
+    }
+
+    private func mirroredQueueFinding(for queue: AuditedQueue) -> Finding {
+        finding(
+            .mirroredQueue, .note, queue,
+            loss: "After an upgrade to RabbitMQ 4 the queue has no mirrors: one disk failure loses its messages.",
+            remedy: "Convert it to a quorum queue before the upgrade (warren messages convert).")
+    }
+
+    private func promotesUnsynchronisedMirror(of queue: AuditedQueue) -> Bool {
         // By default RabbitMQ 3 promotes even an unsynchronised mirror ("Classic Queue Mirroring"), but Warren does
         // not.
         let defaultPromotion = survey.broker.product == .warren ? "when-synced" : "always"
-        let promotesUnsynchronised =
-            (queue.policy["ha-promote-on-failure"]?.stringValue ?? defaultPromotion) == "always"
-        if promotesUnsynchronised, queue.policy["ha-sync-mode"] != "automatic", nodes.count != 1 {
-            findings.append(
-                finding(
-                    .mirrorManualSync, .warning, queue,
-                    loss:
-                        "A restarted node comes back with an empty mirror: if the leader fails then, the older messages "
-                        + "are lost.",
-                    remedy: "Set ha-sync-mode to automatic, or ha-promote-on-failure to when-synced.",
-                    changes: setting(["ha-sync-mode": "automatic"], of: queue)))
+        return (queue.policy["ha-promote-on-failure"]?.stringValue ?? defaultPromotion) == "always"
+    }
+
+    private func manualSyncFinding(for queue: AuditedQueue) -> Finding? {
+        guard promotesUnsynchronisedMirror(of: queue), queue.policy["ha-sync-mode"] != "automatic", nodes.count != 1
+        else { return nil }
+        return finding(
+            .mirrorManualSync, .warning, queue,
+            loss:
+                "A restarted node comes back with an empty mirror: if the leader fails then, the older messages "
+                + "are lost.",
+            remedy: "Set ha-sync-mode to automatic, or ha-promote-on-failure to when-synced.",
+            changes: setting(["ha-sync-mode": "automatic"], of: queue))
+    }
+
+    private func outOfSyncFinding(for queue: AuditedQueue) -> Finding? {
+        guard let mirrors = queue.info.mirrors, let synchronisedMirrors = queue.info.synchronisedMirrors else {
+            return nil
         }
-        let unsynchronisedMirrors = mirrors.filter { queue.info.synchronisedMirrors?.contains($0) == false }
-        guard !unsynchronisedMirrors.isEmpty else { return findings }
+        let unsynchronisedMirrors = mirrors.filter { !synchronisedMirrors.contains($0) }
+        guard !unsynchronisedMirrors.isEmpty else { return nil }
+        let promotesUnsynchronised = promotesUnsynchronisedMirror(of: queue)
         let hasNoneInSync = unsynchronisedMirrors.count == mirrors.count
         let outcome =
             if !hasNoneInSync {
@@ -107,12 +134,10 @@ extension Auditor {
             } else {
                 "the queue is down if the leader fails"
             }
-        return findings + [
-            finding(
-                .mirrorOutOfSync, hasNoneInSync && promotesUnsynchronised ? .critical : .warning, queue,
-                loss: "Older messages are missing on \(unsynchronisedMirrors.joined(separator: ", ")): \(outcome).",
-                remedy: "Synchronise the mirrors (rabbitmqctl sync_queue).", changes: [.synchronise(queue.id)])
-        ]
+        return finding(
+            .mirrorOutOfSync, hasNoneInSync && promotesUnsynchronised ? .critical : .warning, queue,
+            loss: "Older messages are missing on \(unsynchronisedMirrors.joined(separator: ", ")): \(outcome).",
+            remedy: "Synchronise the mirrors (rabbitmqctl sync_queue).", changes: [.synchronise(queue.id)])
     }
 
     /// A finding if there are at least three quorum queues, and one node leads all of them.

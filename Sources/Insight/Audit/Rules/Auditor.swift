@@ -26,20 +26,8 @@ struct Auditor {
         self.survey = survey
         let policies = PolicyIndex(survey.policies, on: survey.broker)
         self.policies = policies
-        deadLetterPolicies = PolicyIndex(
-            survey.policies.filter { $0.definition["dead-letter-exchange"] != nil }.map { policy in
-                var reduced = policy
-                reduced.definition = policy.definition.filter {
-                    ["dead-letter-exchange", "dead-letter-routing-key"].contains($0.key)
-                }
-                return reduced
-            }, on: survey.broker)
-        // Match every object against the policies and discard the result, so that the index records any pattern that
-        // exceeds the matching limit in `leftOut`. The broker itself does not report such patterns.
-        if survey.isLive {
-            for queue in survey.queues { _ = policies.choice(for: queue) }
-            for exchange in survey.exchanges { _ = policies.matching(exchange.id, .exchange) }
-        }
+        deadLetterPolicies = PolicyIndex(survey.policies.compactMap(Self.reducedToDeadLetterKeys), on: survey.broker)
+        if survey.isLive { Self.findCostlyPatterns(in: policies, byMatching: survey) }
 
         routing = RoutingTable(
             queues: survey.queues.map(\.id), exchanges: survey.exchanges, bindings: survey.bindings, policies: policies)
@@ -53,6 +41,23 @@ struct Auditor {
             ($0.members ?? []) + ($0.mirrors ?? []) + [$0.node].compactMap { $0 }
         }
         nodes = survey.nodes.isEmpty ? Set(mentionedNodes).sorted() : survey.nodes.map(\.name)
+    }
+
+    /// The policy with only its dead-letter keys; nil if it sets no dead-letter exchange.
+    private static func reducedToDeadLetterKeys(_ policy: PolicyInfo) -> PolicyInfo? {
+        guard policy.definition["dead-letter-exchange"] != nil else { return nil }
+        var reduced = policy
+        reduced.definition = policy.definition.filter {
+            ["dead-letter-exchange", "dead-letter-routing-key"].contains($0.key)
+        }
+        return reduced
+    }
+
+    /// Matches every object against the policies, so that the index records any pattern that exceeds the matching limit
+    /// in `leftOut`. The broker itself does not report such patterns.
+    private static func findCostlyPatterns(in policies: PolicyIndex, byMatching survey: BrokerSnapshot) {
+        for queue in survey.queues { _ = policies.choice(for: queue) }
+        for exchange in survey.exchanges { _ = policies.matching(exchange.id, .exchange) }
     }
 
     /// All findings, in no special order.
@@ -98,37 +103,42 @@ struct Auditor {
     func offered(_ changes: @autoclosure () -> [FixStep]) -> [FixStep] {
         guard survey.isLive else { return [] }
         let changes = changes()
-        return changes.allSatisfy(isAccepted) ? changes : []
+        return changes.allSatisfy(wouldBrokerAccept) ? changes : []
     }
 
-    private func isAccepted(_ change: FixStep) -> Bool {
-        func canName(_ names: String...) -> Bool {
-            names.allSatisfy { name in
-                let fitsAMQP = name.utf8.count <= 255 && name.amqpProblem == nil
-                let fitsURL = survey.broker.isEmbedded || name.urlProblem == nil
-                return fitsAMQP && fitsURL
-            }
+    /// Whether all names can be sent to the broker, both over AMQP and in the URL of a request.
+    private func areValidNames(_ names: String...) -> Bool {
+        let maxNameBytes = 255
+        return names.allSatisfy { name in
+            let fitsAMQP = name.utf8.count <= maxNameBytes && name.amqpProblem == nil
+            let fitsURL = survey.broker.isEmbedded || name.urlProblem == nil
+            return fitsAMQP && fitsURL
         }
+    }
+
+    /// Whether the exchange is missing, or already is the durable fanout that a fix would declare.
+    private func canDeclareFanout(_ id: ObjectID) -> Bool {
+        guard let existing = routing.exchanges[id]?.info else { return true }
+        return existing.type == "fanout" && existing.durable == true && existing.autoDelete != true
+    }
+
+    private func wouldBrokerAccept(_ change: FixStep) -> Bool {
         switch change {
         case .declareQueue(let id, _):
-            return canName(id.vhost, id.name) && !id.name.hasPrefix("amq.") && !unaudited.contains(id)
+            return areValidNames(id.vhost, id.name) && !id.name.hasPrefix("amq.") && !unaudited.contains(id)
         case .declareFanout(let id):
-            let existingExchange = routing.exchanges[id]?.info
-            let isEquivalent = existingExchange.map {
-                $0.type == "fanout" && $0.durable == true && $0.autoDelete != true
-            }
-            return canName(id.vhost, id.name) && !id.name.hasPrefix("amq.") && isEquivalent != false
+            return areValidNames(id.vhost, id.name) && !id.name.hasPrefix("amq.") && canDeclareFanout(id)
         case .bind(let binding):
             // Bind only to the standard exchange types, because plugin types have their own rules for binding keys.
             let type = routing.exchanges[ObjectID(vhost: binding.vhost, name: binding.source)]?.type ?? "fanout"
-            return canName(binding.vhost, binding.source, binding.destination)
+            return areValidNames(binding.vhost, binding.source, binding.destination)
                 && ["direct", "fanout", "topic", "headers"].contains(type)
         case .setPolicy(let policy, _):
             // The broker refuses `ha-sync-mode` in a policy without `ha-mode`, even if an operator policy sets
             // `ha-mode`.
             let hasSyncModeAlone = policy.definition["ha-sync-mode"] != nil && policy.definition["ha-mode"] == nil
-            return canName(policy.vhost, policy.name) && !hasSyncModeAlone
-        case .addMember(let id, _), .synchronise(let id): return canName(id.vhost, id.name)
+            return areValidNames(policy.vhost, policy.name) && !hasSyncModeAlone
+        case .addMember(let id, _), .synchronise(let id): return areValidNames(id.vhost, id.name)
         case .spreadLeaders: return true
         }
     }

@@ -17,18 +17,20 @@ extension UpgradeChecklist {
                 "", "\(number + 1). \(rule.impact.rawValue.capitalizedFirst): \(rule.rawValue)", "   \(words.effect)",
                 "   \(words.remedy)",
             ]
-            for item in items where item.rule == rule {
-                lines.append("   - \(item.words)")
-                if item.kind != .connection { lines += item.clients.map { "       consumed by \($0.words)" } }
-                let command = item.isFixDestructive ? Self.withheldCommand : item.command(at: source)
-                let advice = item.sideEffects + [item.ownRemedy, command].compactMap { $0 }
-                lines += advice.map { "       " + $0 }
-            }
+            for item in items where item.rule == rule { lines += textLines(for: item) }
             lines.append("   See \(words.source)")
         }
         if !gaps.isEmpty { lines += ["", "Not checked"] + gaps.map { "   - \($0)" } }
         if !unseen.isEmpty { lines += ["", "What Warren cannot see"] + unseen.map { "   - \($0)" } }
         return lines + ["", verdict.capitalizedFirst + "."]
+    }
+
+    private func textLines(for item: Item) -> [String] {
+        var lines = ["   - \(item.words)"]
+        if item.kind != .connection { lines += item.clients.map { "       consumed by \($0.words)" } }
+        let command = item.isFixDestructive ? Self.withheldCommand : item.command(at: source)
+        let advice = item.sideEffects + [item.ownRemedy, command].compactMap { $0 }
+        return lines + advice.map { "       " + $0 }
     }
 
     package var json: JSONValue {

@@ -59,50 +59,61 @@ struct UpgradeFinder {
             return snapshot.flags.filter { $0.name == "khepri_db" && $0.state == "enabled" }.map {
                 item(rule, .flag, $0.name)
             }
-        case .oldPatch:
-            let outdatedNodes = nodes.filter { node in
-                guard let patch = Int(node.version?.trimmingPrefix("3.11.") ?? "") else { return false }
-                return patch < Self.minPatchOf311
-            }
-            return outdatedNodes.map { item(rule, .node, $0.name, $0.version ?? "") }
-        case .smallFrameMax:
-            return snapshot.connections.compactMap { connection in
-                guard connection.protocol?.contains("0-9") == true, let size = connection.frameMax,
-                    (1..<Self.minFrameMax).contains(size)
-                else { return nil }
-                return item(rule, ClientIdentity(connection), "frame_max=\(size)")
-            }
+        case .oldPatch: return oldPatchItems
+        case .smallFrameMax: return smallFrameMaxItems
         case .masterLocator:
             return queues(rule) { $0.arguments["x-queue-master-locator"] != nil }
                 + survey.policies.filter { $0.definition["queue-master-locator"] != nil }.map { item(rule, $0) }
         case .queueVersion: return queues(rule) { $0.arguments["x-queue-version"] == 1 }
-        case .topicWildcards:
-            return auditor.routing.exchanges.values.filter { $0.type == "topic" }.compactMap { exchange in
-                let keys = exchange.bindings.map(\.routingKey).filter {
-                    $0.split(separator: ".").count { $0 == "#" } > Self.maxTopicWildcards
-                }
-                return keys.isEmpty
-                    ? nil
-                    : Item(
-                        rule: rule, kind: .exchange, id: exchange.info.id,
-                        detail: "bound with " + Figures.some(keys.distinctNames))
-            }
+        case .topicWildcards: return topicWildcardItems
         case .transientQueue: return queues(rule) { $0.durable == false && $0.exclusive != true }
-        case .mirroredQueue:
-            let unfinishedIDs = Set(unfinishedConversions.map(\.id))
-            return mirroredQueues.filter { !unfinishedIDs.contains($0.id) }.map { queue in
-                var item = item(rule, queue.info)
-                if let obstacle = obstacle(to: queue) {
-                    item.detail = "it cannot be converted: \(obstacle)"
-                    item.ownRemedy =
-                        "If its messages must survive the loss of a node, move its clients to a new quorum queue."
-                } else if survey.isLive {
-                    item.fix = .convert
-                }
-                return item
-            }
+        case .mirroredQueue: return mirroredQueueItems
         case .deliveryLimit: return deliveryLimits
         case .ramNode: return nodes.filter { $0.type == "ram" }.map { item(rule, .node, $0.name) }
+        }
+    }
+
+    private var oldPatchItems: [Item] {
+        let outdatedNodes = nodes.filter { node in
+            guard let patch = Int(node.version?.trimmingPrefix("3.11.") ?? "") else { return false }
+            return patch < Self.minPatchOf311
+        }
+        return outdatedNodes.map { item(.oldPatch, .node, $0.name, $0.version ?? "") }
+    }
+
+    private var smallFrameMaxItems: [Item] {
+        snapshot.connections.compactMap { connection in
+            guard let protocolName = connection.protocol, protocolName.contains("0-9"), let size = connection.frameMax,
+                (1..<Self.minFrameMax).contains(size)
+            else { return nil }
+            return item(.smallFrameMax, ClientIdentity(connection), "frame_max=\(size)")
+        }
+    }
+
+    private var topicWildcardItems: [Item] {
+        auditor.routing.exchanges.values.filter { $0.type == "topic" }.compactMap { exchange in
+            let keys = exchange.bindings.map(\.routingKey).filter {
+                $0.split(separator: ".").count { $0 == "#" } > Self.maxTopicWildcards
+            }
+            guard !keys.isEmpty else { return nil }
+            return Item(
+                rule: .topicWildcards, kind: .exchange, id: exchange.info.id,
+                detail: "bound with " + Figures.some(keys.distinctNames))
+        }
+    }
+
+    private var mirroredQueueItems: [Item] {
+        let unfinishedIDs = Set(unfinishedConversions.map(\.id))
+        return mirroredQueues.filter { !unfinishedIDs.contains($0.id) }.map { queue in
+            var item = item(.mirroredQueue, queue.info)
+            if let obstacle = conversionObstacle(of: queue) {
+                item.detail = "it cannot be converted: \(obstacle)"
+                item.ownRemedy =
+                    "If its messages must survive the loss of a node, move its clients to a new quorum queue."
+            } else if survey.isLive {
+                item.fix = .convert
+            }
+            return item
         }
     }
 
@@ -149,7 +160,7 @@ struct UpgradeFinder {
             : auditor.queues.filter { $0.kind == .classic && $0.policy["ha-mode"] != nil && !$0.isTemporary }
     }
 
-    private func obstacle(to queue: AuditedQueue) -> String? {
+    private func conversionObstacle(of queue: AuditedQueue) -> String? {
         queue.info.obstacleToConversion
             ?? auditor.routing.bindingsToQueue[queue.id]?.lazy.compactMap {
                 $0.obstacleToConversion(exchangeType: auditor.routing.exchanges[$0.sourceID]?.type)
@@ -176,15 +187,7 @@ struct UpgradeFinder {
     /// that the policy mirrors has been converted, and only if its other keys cannot affect the temporary queue of a
     /// conversion.
     private func mirroringPolicies(as rule: UpgradeRule) -> [Item] {
-        var unconvertedCounts: [PolicyInfo: Int] = [:]
-        for queue in mirroredQueues where obstacle(to: queue) == nil {
-            for isOperator in [false, true] {
-                guard let policy = auditor.policies.matching(queue.id, .classicQueue, isOperator: isOperator) else {
-                    continue
-                }
-                unconvertedCounts[policy, default: 0] += 1
-            }
-        }
+        let unconvertedCounts = convertibleQueueCountsByPolicy
         let unfinishedQueueByVhost = Dictionary(unfinishedConversions.map { ($0.id.vhost.exact, $0.id.name) }) {
             first, _ in first
         }
@@ -212,6 +215,20 @@ struct UpgradeFinder {
             }
             return item
         }
+    }
+
+    /// For each policy and operator policy, the number of its mirrored queues that can still be converted.
+    private var convertibleQueueCountsByPolicy: [PolicyInfo: Int] {
+        var unconvertedCounts: [PolicyInfo: Int] = [:]
+        for queue in mirroredQueues where conversionObstacle(of: queue) == nil {
+            for isOperator in [false, true] {
+                guard let policy = auditor.policies.matching(queue.id, .classicQueue, isOperator: isOperator) else {
+                    continue
+                }
+                unconvertedCounts[policy, default: 0] += 1
+            }
+        }
+        return unconvertedCounts
     }
 
     /// Why a policy will still not apply to quorum queues once its mirroring keys are removed; nil if it will.

@@ -15,10 +15,7 @@ package struct UpgradeSnapshot: Sendable {
     package init(_ survey: BrokerSnapshot) throws(EndpointError) {
         let broker = survey.broker
         self.survey = survey
-        func numbers(_ version: String) -> [Int] { version.split(separator: ".").map { Int($0) ?? 0 } }
-        versions = Set(survey.nodes.compactMap(\.version) + [broker.version]).sorted {
-            numbers($0).lexicographicallyPrecedes(numbers($1))
-        }
+        versions = Self.oldestFirst(Set(survey.nodes.compactMap(\.version) + [broker.version]))
         if let reason = broker.obstacleToUpgradeChecklist { throw .notBegun("the checklist", reason: reason) }
         if survey.isVersionAssumed {
             throw .notBegun(
@@ -29,9 +26,18 @@ package struct UpgradeSnapshot: Sendable {
             throw .notBegun("the checklist", reason: "the broker does not report its version")
         }
         self.release = release
-        if !survey.isLive { self.survey.gaps.append("Feature flags and clients were not checked: a file has none.") }
+        addGapsForUncheckedParts()
+    }
+
+    private static func oldestFirst(_ versions: Set<String>) -> [String] {
+        func numbers(_ version: String) -> [Int] { version.split(separator: ".").map { Int($0) ?? 0 } }
+        return versions.sorted { numbers($0).lexicographicallyPrecedes(numbers($1)) }
+    }
+
+    private mutating func addGapsForUncheckedParts() {
+        if !survey.isLive { survey.gaps.append("Feature flags and clients were not checked: a file has none.") }
         for node in survey.nodes where node.running == false {
-            self.survey.gaps.append(
+            survey.gaps.append(
                 "The release of \(node.name) is not known, because it is not running. Start it before an upgrade.")
         }
     }

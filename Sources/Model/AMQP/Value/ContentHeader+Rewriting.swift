@@ -21,8 +21,8 @@ extension ContentHeader {
     ) throws(WireError) {
         let scan = try ContentHeaderScan(payload: payload)
         var reader = WireReader(payload)
-        // Skip the class, the weight and the body size.
-        _ = try reader.readBytes(12)
+        let classWeightAndBodySizeBytes = 2 + 2 + 8
+        _ = try reader.readBytes(classWeightAndBodySizeBytes)
         var flags = PropertyFlags(rawValue: try reader.readUInt16())
         // If there are no headers to change or add, copy the properties unchanged.
         guard scan.headers?.isEmpty == false || !newHeaders.isEmpty else {
@@ -38,7 +38,7 @@ extension ContentHeader {
         if scan.headers != nil { _ = try reader.readLongBytes() }
         let lengthOffset = writer.count
         writer.write(UInt32(0))
-        if let headers = scan.headers { try rewrite(headers, into: &writer, change) }
+        if let headers = scan.headers { try rewriteHeaders(headers, into: &writer, change) }
         newHeaders.encodePairs(into: &writer)
         let tableSize = writer.count - lengthOffset - MemoryLayout<UInt32>.size
         if tableSize == 0 {
@@ -52,7 +52,7 @@ extension ContentHeader {
         writer.write(reader.readRest())
     }
 
-    private static func rewrite(
+    private static func rewriteHeaders(
         _ pairs: UnsafeRawBufferPointer, into writer: inout WireWriter,
         _ change: (_ name: UnsafeRawBufferPointer) -> HeaderChange
     ) throws(WireError) {

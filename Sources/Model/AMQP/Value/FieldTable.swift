@@ -31,7 +31,7 @@ public struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
 
     /// A table of these pairs.
     public init(dictionaryLiteral elements: (String, FieldValue)...) {
-        pairs = elements.map { Pair(name: $0.0, value: $0.1) }
+        pairs = elements.map { name, value in Pair(name: name, value: value) }
     }
 
     /// Whether the table has no pairs.
@@ -75,7 +75,7 @@ public struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
     fileprivate func flaw(depth: Int) -> String? {
         guard depth < Self.nestingLimit else { return Self.tooDeep }
         for pair in pairs {
-            guard pair.name.utf8.count <= 255 else { return "a name among them has up to 255 bytes" }
+            guard pair.name.utf8.count <= UInt8.max else { return "a name among them has up to 255 bytes" }
             if let flaw = pair.value.flaw(depth: depth) { return flaw }
         }
         return nil

@@ -43,7 +43,7 @@ public struct WireWriter: ~Copyable {
     /// Reduces the capacity to `limit` bytes. Does nothing if the written bytes would not fit.
     public mutating func shrink(to limit: Int) {
         guard capacity > limit, count <= limit, limit > 0 else { return }
-        replace(capacity: limit)
+        reallocate(capacity: limit)
     }
 
     /// Makes sure that `extra` more bytes fit without growing again.
@@ -53,9 +53,9 @@ public struct WireWriter: ~Copyable {
     }
 
     @usableFromInline @inline(never)
-    mutating func grow(_ extra: Int) { replace(capacity: max(capacity * 2, count + extra)) }
+    mutating func grow(_ extra: Int) { reallocate(capacity: max(capacity * 2, count + extra)) }
 
-    private mutating func replace(capacity newCapacity: Int) {
+    private mutating func reallocate(capacity newCapacity: Int) {
         let newBase = UnsafeMutableRawPointer.allocate(byteCount: newCapacity, alignment: 16)
         newBase.copyMemory(from: base, byteCount: count)
         base.deallocate()

@@ -13,7 +13,7 @@ extension QueuePageRequest {
     /// Like ``page(of:)``, but returns positions in a list of keys. O(n + pageSize log pageSize) on average.
     package func positions(among keys: [QueueSortKey]) throws(EndpointError) -> Page<Int> {
         let positionsInVhost = keys.indices.filter { vhost == nil || keys[$0].id.vhost.exact == vhost.exact }
-        var matchingPositions = try filtered(positionsInVhost) { keys[$0].id.name }
+        var matchingPositions = try positionsMatchingFilter(positionsInVhost) { keys[$0].id.name }
         if sort != nil {
             let pageRange = Page<Int>.range(of: page, pageSize: pageSize, among: matchingPositions.count)
             matchingPositions.sort(only: pageRange) { keys[$0].isBefore(keys[$1], descending: descending) }
@@ -23,7 +23,7 @@ extension QueuePageRequest {
         return Page(slicing: matchingPositions, page: page, pageSize: pageSize, totalCount: positionsInVhost.count)
     }
 
-    private func filtered(_ positions: [Int], name: (Int) -> String) throws(EndpointError) -> [Int] {
+    private func positionsMatchingFilter(_ positions: [Int], name: (Int) -> String) throws(EndpointError) -> [Int] {
         if nameFilter.isEmpty { return positions }
         guard usesRegex else {
             let lowercaseFilter = nameFilter.lowercased()

@@ -57,16 +57,21 @@ package struct PolicyRanking<Value> {
         let entry = Entry(
             value: value, rank: PolicyRank(name: policy.name, priority: policy.priority),
             pattern: Result { () throws(Pattern.Invalid) in try Pattern(policy.pattern) },
-            prefix: skipsByPrefix ? Self.prefix(of: policy.pattern) : [],
-            subjects: PolicySubject.allCases.filter { subject in
-                guard policy.targets(subject.queueType) else { return false }
-                guard let type = subject.queueType else { return true }
-                return policy.settings(lackedBy: type, in: table).isEmpty
-            })
+            prefix: skipsByPrefix ? Self.literalPrefix(of: policy.pattern) : [],
+            subjects: subjects(of: policy))
         let predecessorIndex = entries.lastIndex { $0.rank <= entry.rank }
         entries.insert(entry, at: predecessorIndex.map { $0 + 1 } ?? 0)
         guard case .failure(let error) = entry.pattern else { return nil }
         return error
+    }
+
+    /// The kinds of object that a policy targets, and that support all of its settings.
+    private func subjects(of policy: PolicyInfo) -> [PolicySubject] {
+        PolicySubject.allCases.filter { subject in
+            guard policy.targets(subject.queueType) else { return false }
+            guard let type = subject.queueType else { return true }
+            return policy.settings(lackedBy: type, in: table).isEmpty
+        }
     }
 
     /// Removes the policy with this name, if there is one.
@@ -90,7 +95,7 @@ package struct PolicyRanking<Value> {
 
     /// The literal characters after the pattern's leading `^`, with which every matching name must start. The last one
     /// is left out, because a quantifier may follow it.
-    private static func prefix(of pattern: String) -> [UInt8] {
+    private static func literalPrefix(of pattern: String) -> [UInt8] {
         guard pattern.hasPrefix("^"), !pattern.contains("|") else { return [] }
         func isLiteral(_ character: Character) -> Bool {
             guard character.isASCII else { return false }

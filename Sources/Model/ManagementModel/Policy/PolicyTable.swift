@@ -12,7 +12,8 @@ package enum PolicyTable: Sendable {
     package init(_ broker: EndpointCapabilities) { self = broker.isRabbitMQ4 ? .rabbitMQ4 : .rabbitMQ3 }
 
     package func type(_ type: QueueType, lacks setting: String) -> Bool {
-        types(with: setting)?.contains(type) == false
+        guard let supportingTypes = types(with: setting) else { return false }
+        return !supportingTypes.contains(type)
     }
 
     /// The queue types that support a setting; nil if all do.

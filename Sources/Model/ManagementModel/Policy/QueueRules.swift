@@ -50,8 +50,8 @@ package struct QueueRules: Hashable, Sendable {
             return .argument
         }
         // A negative number means no limit.
-        let isWithinPolicyLimit = argumentValue.integerValue.map { (0...policyLimit).contains($0) } == true
-        return isWithinPolicyLimit ? .argument : .policy
+        guard let argumentLimit = argumentValue.integerValue else { return .policy }
+        return (0...policyLimit).contains(argumentLimit) ? .argument : .policy
     }
 
     /// The effective value of a setting.
@@ -97,8 +97,10 @@ package struct QueueRules: Hashable, Sendable {
     /// confirm them.
     package var wantsAtLeastOnce: Bool { type == .quorum && text("dead-letter-strategy") == "at-least-once" }
 
+    /// The value of a numeric setting; nil if it is missing or negative, which means no limit.
     private func limit(_ setting: String) -> Int? {
-        hasQueueSettings ? self[setting]?.integerValue.flatMap { $0 < 0 ? nil : $0 } : nil
+        guard hasQueueSettings, let value = self[setting]?.integerValue, value >= 0 else { return nil }
+        return value
     }
 
     private func text(_ setting: String) -> String? { hasQueueSettings ? self[setting]?.stringValue : nil }

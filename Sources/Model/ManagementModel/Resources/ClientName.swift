@@ -25,15 +25,15 @@ extension ConnectionInfo {
     package var client: ClientName { ClientName(properties: clientProperties) }
 
     /// The client's address and port.
-    package var address: String? { authority(peerHost, peerPort) }
+    package var address: String? { hostAndPort(peerHost, peerPort) }
 }
 
 extension ChannelDetails {
     /// The client's address and port.
-    package var address: String? { authority(peerHost, peerPort) }
+    package var address: String? { hostAndPort(peerHost, peerPort) }
 }
 
-private func authority(_ host: String?, _ port: Int?) -> String? {
+private func hostAndPort(_ host: String?, _ port: Int?) -> String? {
     guard let host, let port else { return nil }
     return "\(host):\(port)".bracketingHost
 }

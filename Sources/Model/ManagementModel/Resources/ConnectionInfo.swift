@@ -50,7 +50,10 @@ package struct ConnectionInfo: Hashable, Sendable, Codable {
     package var clientProperties: [String: JSONValue]
 
     /// Whether its client speaks MQTT, also over WebSocket.
-    package var isMQTT: Bool { `protocol`.map { $0.hasPrefix("MQTT") || $0.hasPrefix("Web MQTT") } == true }
+    package var isMQTT: Bool {
+        guard let name = `protocol` else { return false }
+        return name.hasPrefix("MQTT") || name.hasPrefix("Web MQTT")
+    }
 
     /// A connection of which only the name is known.
     package init(name: String) {

@@ -48,7 +48,7 @@ package struct ShovelInfo: Hashable, Sendable, Codable {
         }
 
         /// Sets the fields that are still unknown. `value` looks up a field by its full name, such as `src_uri`.
-        fileprivate mutating func fill(_ prefix: String, _ value: (String) -> JSONValue?) {
+        fileprivate mutating func fillMissingFields(_ prefix: String, _ value: (String) -> JSONValue?) {
             for (name, path) in Self.fields where self[keyPath: path] == nil {
                 switch value("\(prefix)_\(name)")?.hidingPasswords {
                 // RabbitMQ 4.3.6 reports empty URIs for a local shovel. Leave the URI unset, so that it is taken from
@@ -76,26 +76,27 @@ package struct ShovelInfo: Hashable, Sendable, Codable {
     package static func list(reports: [ShovelInfo], parameters: [ParameterInfo]) -> [ShovelInfo] {
         var dynamicShovels: [ObjectID: ShovelInfo] = [:]
         for report in reports {
-            guard let id = report.vhost.map({ ObjectID(vhost: $0, name: report.name) }) else { continue }
+            guard let vhost = report.vhost else { continue }
+            let id = ObjectID(vhost: vhost, name: report.name)
             if dynamicShovels[id]?.state != "running" { dynamicShovels[id] = report }
         }
         for parameter in parameters {
             guard let vhost = parameter.vhost else { continue }
             let shovelWithoutState = ShovelInfo(vhost: vhost, name: parameter.name)
-            dynamicShovels[ObjectID(vhost: vhost, name: parameter.name), default: shovelWithoutState].define(
+            dynamicShovels[ObjectID(vhost: vhost, name: parameter.name), default: shovelWithoutState].applyDefinition(
                 parameter.value)
         }
         let staticShovels = reports.filter { $0.vhost == nil }
         return staticShovels + dynamicShovels.sorted { $0.key < $1.key }.map(\.value)
     }
 
-    private mutating func define(_ value: JSONValue) {
+    private mutating func applyDefinition(_ value: JSONValue) {
         guard case .object(let fields) = value.hidingPasswords else { return }
         definition = fields
         // A parameter has hyphens in its field names where a status report has underscores.
         func field(_ name: String) -> JSONValue? { fields[String(name.map { $0 == "_" ? "-" : $0 })] }
-        source.fill("src", field)
-        destination.fill("dest", field)
+        source.fillMissingFields("src", field)
+        destination.fillMissingFields("dest", field)
     }
 
     enum CodingKeys: String, CodingKey {
@@ -117,8 +118,8 @@ package struct ShovelInfo: Hashable, Sendable, Codable {
         forwarded = container.count(.forwarded) ?? otherFields.count(FieldName("message_count"))
         pending = container.count(.pending)
         remaining = container.count(.remaining)
-        source.fill("src") { otherFields.lenient(FieldName($0)) }
-        destination.fill("dest") { otherFields.lenient(FieldName($0)) }
+        source.fillMissingFields("src") { otherFields.lenient(FieldName($0)) }
+        destination.fillMissingFields("dest") { otherFields.lenient(FieldName($0)) }
     }
 
     /// Writes the shovel in RabbitMQ's shape, with its definition.

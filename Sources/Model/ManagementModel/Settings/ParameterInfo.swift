@@ -42,27 +42,38 @@ package struct ParameterInfo: Hashable, Sendable, Codable {
     /// - Throws: ``EndpointError/refused(_:reason:)`` with RabbitMQ's error text if the component is unknown or the
     ///   value is malformed.
     package func settings(in vhost: String) throws(EndpointError) -> [Setting] {
-        func refusal(_ problem: String) -> EndpointError {
-            .invalid("parameter '\(name)' of '\(component)' in vhost '\(vhost)'", problem)
-        }
         guard [Self.limitsComponent, Self.operatorPolicyComponent].contains(component) else {
-            throw refusal("component \(component) not found")
+            throw refusal(in: vhost, "component \(component) not found")
         }
-        guard case .object(let fields) = value else { throw refusal("\(value.erlangTerm) is not a dictionary") }
-        if component == Self.limitsComponent {
-            guard name == "limits" else { throw refusal("the limits of a vhost are the parameter 'limits'") }
-            return try fields.sorted { $0.key < $1.key }.map { name, value throws(EndpointError) in
-                guard let number = value.integerValue else { throw refusal(LimitInfo.noNumber(name, value)) }
-                return .vhostLimit(LimitInfo(owner: vhost, name: name, value: number))
-            }
+        guard case .object(let fields) = value else {
+            throw refusal(in: vhost, "\(value.erlangTerm) is not a dictionary")
         }
+        if component == Self.limitsComponent { return try vhostLimits(from: fields, in: vhost) }
+        return [try operatorPolicy(from: fields, in: vhost)]
+    }
+
+    private func vhostLimits(from fields: [String: JSONValue], in vhost: String) throws(EndpointError) -> [Setting] {
+        guard name == "limits" else { throw refusal(in: vhost, "the limits of a vhost are the parameter 'limits'") }
+        return try fields.sorted { $0.key < $1.key }.map { name, value throws(EndpointError) in
+            guard let number = value.integerValue else { throw refusal(in: vhost, LimitInfo.noNumber(name, value)) }
+            return .vhostLimit(LimitInfo(owner: vhost, name: name, value: number))
+        }
+    }
+
+    private func operatorPolicy(from fields: [String: JSONValue], in vhost: String) throws(EndpointError) -> Setting {
         guard let pattern = fields["pattern"]?.stringValue, case .object(let definition)? = fields["definition"],
             let target = (fields["apply-to"] ?? "all").stringValue,
             let priority = (fields["priority"] ?? 0).integerValue
-        else { throw refusal("a policy has a pattern and a definition, and may have apply-to and a priority") }
+        else {
+            throw refusal(in: vhost, "a policy has a pattern and a definition, and may have apply-to and a priority")
+        }
         let policy = PolicyInfo(
             vhost: vhost, name: name, pattern: pattern, appliesTo: target, priority: priority, definition: definition)
-        return [.operatorPolicy(policy)]
+        return .operatorPolicy(policy)
+    }
+
+    private func refusal(in vhost: String, _ problem: String) -> EndpointError {
+        .invalid("parameter '\(name)' of '\(component)' in vhost '\(vhost)'", problem)
     }
 }
 

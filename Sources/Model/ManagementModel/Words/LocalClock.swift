@@ -10,7 +10,9 @@ package struct LocalClock: Hashable, Sendable {
     /// "11:02:14", or with up to three decimals "11:02:14.000". Empty for a time that is not finite.
     package func time(_ seconds: Double, decimals: Int = 0) -> String {
         let localSeconds = seconds + offset / .seconds(1)
-        guard localSeconds.isFinite, abs(localSeconds) < 1e13 else { return "" }
+        // Larger times are not real, and could overflow when they are converted to whole milliseconds.
+        let maxSeconds = 1e13
+        guard localSeconds.isFinite, abs(localSeconds) < maxSeconds else { return "" }
         let millisecondsPerDay = 86_400_000
         let milliseconds = Int((localSeconds * 1_000).rounded())
         // The double modulo keeps the result from being negative for times before 1970.
@@ -18,7 +20,7 @@ package struct LocalClock: Hashable, Sendable {
         let hour = sinceMidnight / 3_600_000
         let minute = sinceMidnight / 60_000 % 60
         let second = sinceMidnight / 1_000 % 60
-        // Adding a power of ten and dropping the first digit pads a number with zeros.
+        // Pad with zeros by adding a power of ten and dropping the first digit: 7 becomes "107", and then "07".
         let parts = [hour, minute, second].map { String(100 + $0).dropFirst() }
         let fraction = decimals == 0 ? "" : "." + String(1_000 + sinceMidnight % 1_000).dropFirst().prefix(decimals)
         return parts.joined(separator: ":") + fraction

@@ -105,14 +105,7 @@ package struct Conversion {
             return result
         case .interrupted: result.wasResumed = true
         case .notBegun:
-            let ready = try await waitUntilUnused()
-            try await requireRoom(for: ready)
-            try await requireWayBack(hasMessages: ready > 0)
-            try await requirePermissions()
-            var settings = plan.temporary
-            if template.allowsReaddressing { settings.arguments[ConversionPlan.readdressingArgument] = true }
-            try await endpoint.declareQueue(vhost: temporary.vhost, name: temporary.name, settings: settings)
-            initialBacklog = ready
+            initialBacklog = try await begin()
         }
         do throws(EndpointError) {
             try await declareExchange()
@@ -126,13 +119,28 @@ package struct Conversion {
             result.outcome = .unfinished(error == .cancelled ? "it was stopped" : error.reason)
             return result
         }
-        // Count the messages that were published during the conversion. This is only for the report, so an error is
-        // ignored.
-        if let initialBacklog, let ready = try? await lock.count(queue.name).ready {
-            let finalBacklog = max(result.moved, ready)
-            result.late = max(result.late, finalBacklog - initialBacklog)
-        }
+        if let initialBacklog { await countLateMessages(since: initialBacklog) }
         return result
+    }
+
+    /// Checks that the conversion is safe, and declares the temporary queue. Returns the number of ready messages.
+    private func begin() async throws(EndpointError) -> Int {
+        let ready = try await waitUntilUnused()
+        try await requireRoom(for: ready)
+        try await requireWayBack(hasMessages: ready > 0)
+        try await requirePermissions()
+        var settings = plan.temporary
+        if template.allowsReaddressing { settings.arguments[ConversionPlan.readdressingArgument] = true }
+        try await endpoint.declareQueue(vhost: temporary.vhost, name: temporary.name, settings: settings)
+        return ready
+    }
+
+    /// Counts the messages that were published during the conversion. This is only for the report, so an error is
+    /// ignored.
+    private mutating func countLateMessages(since initialBacklog: Int) async {
+        guard let ready = try? await lock.count(queue.name).ready else { return }
+        let finalBacklog = max(result.moved, ready)
+        result.late = max(result.late, finalBacklog - initialBacklog)
     }
 
     // MARK: Before the first change
@@ -224,7 +232,7 @@ package struct Conversion {
 
     // MARK: The queue
 
-    private func find(_ id: QueueID) async throws(EndpointError) -> QueueInfo? {
+    private func findQueue(_ id: QueueID) async throws(EndpointError) -> QueueInfo? {
         do throws(EndpointError) { return try await endpoint.listedQueue(id, withStatistics: false) } catch .notFound {
             return nil
         }
@@ -232,12 +240,9 @@ package struct Conversion {
 
     /// Puts a quorum queue in the place of the classic one. Returns the reason if the conversion must be rolled back.
     private mutating func replaceQueue() async throws(EndpointError) -> String? {
-        let redeclaredReason = "a client has declared it again as a classic queue"
-        let existingQueue = try await find(queue)
+        let existingQueue = try await findQueue(queue)
         if let existingQueue {
-            let isOnWayBack = try await endpoint.bindings(.fromExchange(temporary)).contains {
-                $0.destination.exact == queue.name.exact
-            }
+            let isOnWayBack = try await hasBegunWayBack()
             if existingQueue.type == .quorum {
                 // The policy was added before the way back began. If it is missing now, the user cleared it on purpose,
                 // perhaps because the queue was full, so do not add it again.
@@ -251,9 +256,15 @@ package struct Conversion {
             if isOnWayBack { return "an earlier run had begun to roll back" }
             let isDurable = existingQueue.durable != false
             let wasRedeclared = existingQueue.arguments != plan.record.arguments || isDurable != plan.record.durable
-            if wasRedeclared { return redeclaredReason }
+            if wasRedeclared { return Self.redeclaredReason }
         }
-        var isDeleted = existingQueue == nil
+        return try await emptyAndRedeclareQueue(isAlreadyDeleted: existingQueue == nil)
+    }
+
+    /// Moves the classic queue's messages to the temporary queue, and declares the quorum queue. Returns the reason if
+    /// the conversion must be rolled back.
+    private mutating func emptyAndRedeclareQueue(isAlreadyDeleted: Bool) async throws(EndpointError) -> String? {
+        var isDeleted = isAlreadyDeleted
         do throws(EndpointError) {
             if isDeleted {
                 try await addPolicy()
@@ -270,27 +281,34 @@ package struct Conversion {
             case .notBegun, .refused, .noUsableListener, .forbidden: break
             default: throw error
             }
-            guard isDeleted, let currentQueue = try await find(queue) else { return error.reason }
+            guard isDeleted, let currentQueue = try await findQueue(queue) else { return error.reason }
             // A client has declared the queue first. That is acceptable only if it is a quorum queue.
-            return currentQueue.type == .quorum ? nil : redeclaredReason
+            return currentQueue.type == .quorum ? nil : Self.redeclaredReason
         }
     }
 
-    private func exists(_ policy: PolicyInfo) async throws(EndpointError) -> Bool {
+    private static let redeclaredReason = "a client has declared it again as a classic queue"
+
+    /// Whether an earlier run has bound the conversion's exchange to the queue, to move the messages back into it.
+    private func hasBegunWayBack() async throws(EndpointError) -> Bool {
+        try await endpoint.bindings(.fromExchange(temporary)).contains { $0.destination.exact == queue.name.exact }
+    }
+
+    private func policyExists(_ policy: PolicyInfo) async throws(EndpointError) -> Bool {
         try await endpoint.policies(vhost: policy.vhost).contains { $0.id == policy.id }
     }
 
     /// Adds the new queue's policy, if it needs one. A missing classic queue does not prove that an earlier run added
     /// the policy, because the queue can also expire or be deleted by someone else.
     private func addPolicy() async throws(EndpointError) {
-        if let policy = plan.record.policy, try await !exists(policy) { try await endpoint.setPolicy(policy) }
+        if let policy = plan.record.policy, try await !policyExists(policy) { try await endpoint.setPolicy(policy) }
     }
 
     private func restoreClassicQueue() async throws(EndpointError) {
-        if let policy = plan.record.policy, try await exists(policy) {
+        if let policy = plan.record.policy, try await policyExists(policy) {
             try await endpoint.clearPolicy(vhost: policy.vhost, name: policy.name)
         }
-        if try await find(queue) == nil {
+        if try await findQueue(queue) == nil {
             try await endpoint.declareQueue(vhost: queue.vhost, name: queue.name, settings: plan.record.classic)
         }
     }
@@ -355,6 +373,19 @@ package struct Conversion {
     private mutating func move(from source: QueueID) async throws(EndpointError) -> Int {
         guard try await lock.count(source.name).ready > 0 else { return 0 }
         let isWayBack = source == temporary
+        let order = moveOrder(from: source, isWayBack: isWayBack)
+        var tally = try await mover.move(order, at: endpoint) { [report, order] in report(order, $0) }
+        if isWayBack { result.moved += tally.moved }
+        result.atRisk += tally.atRisk
+        result.moveCaveats.add(tally.caveats)
+        // The result reports the caveats, so leave them out of the error text below.
+        tally.caveats = MoveCaveats()
+        guard !Task.isCancelled else { throw .cancelled }
+        guard tally.isComplete else { throw .conversion(tally.words(order)) }
+        return tally.moved
+    }
+
+    private func moveOrder(from source: QueueID, isWayBack: Bool) -> MoveOrder {
         var order = template
         order.from = source
         order.conversionLeg = isWayBack ? .back : .out
@@ -365,15 +396,7 @@ package struct Conversion {
             // empty.
             order.allowsConversion = true
         }
-        var tally = try await mover.move(order, at: endpoint) { [report, order] in report(order, $0) }
-        if isWayBack { result.moved += tally.moved }
-        result.atRisk += tally.atRisk
-        result.moveCaveats.add(tally.caveats)
-        // The result reports the caveats, so leave them out of the error text below.
-        tally.caveats = MoveCaveats()
-        guard !Task.isCancelled else { throw .cancelled }
-        guard tally.isComplete else { throw .conversion(tally.words(order)) }
-        return tally.moved
+        return order
     }
 
     /// Deletes the classic queue if it is empty. The new policy is added first, so that the queue is missing only

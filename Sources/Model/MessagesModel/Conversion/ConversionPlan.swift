@@ -85,19 +85,31 @@ package struct ConversionPlan: Sendable {
                 plans.append(.failure(error))
                 continue
             }
-            if !plan.sharedExchanges.isEmpty, try await endpoint.listedQueue(id, withStatistics: false).messages != 0 {
-                plan.readdressesMessages = true
-                plan.warnings.insert(
-                    MoveNotice.withoutRetryRoute("Messages from \(Figures.some(plan.sharedExchanges))")
-                        + " A routing key that is the name of another queue is replaced by this queue's name.", at: 0)
-            }
-            if plan.stage == .notBegun, let clients = try await QueueClients.read(plan.names.queue, at: endpoint).words
-            {
-                plan.warnings.insert("Stop its clients first; Warren closes none of them: \(clients).", at: 0)
-            }
+            try await plan.warnOfReaddressing(ifHoldingMessages: id, at: endpoint)
+            try await plan.warnOfClients(at: endpoint)
             plans.append(.success(plan))
         }
         return plans
+    }
+
+    /// Warns that messages from shared exchanges will lose their route, unless the queue is empty.
+    private mutating func warnOfReaddressing(ifHoldingMessages id: QueueID, at endpoint: any Inspecting)
+        async throws(EndpointError)
+    {
+        guard !sharedExchanges.isEmpty, try await endpoint.listedQueue(id, withStatistics: false).messages != 0 else {
+            return
+        }
+        readdressesMessages = true
+        warnings.insert(
+            MoveNotice.withoutRetryRoute("Messages from \(Figures.some(sharedExchanges))")
+                + " A routing key that is the name of another queue is replaced by this queue's name.", at: 0)
+    }
+
+    private mutating func warnOfClients(at endpoint: any Inspecting) async throws(EndpointError) {
+        guard stage == .notBegun, let clients = try await QueueClients.read(names.queue, at: endpoint).words else {
+            return
+        }
+        warnings.insert("Stop its clients first; Warren closes none of them: \(clients).", at: 0)
     }
     /// Plans the conversion of one queue, from the topology and the policies of its vhost.
     /// - Throws: `notFound` if the queue does not exist, and `notBegun` with the reason if it cannot be converted.
@@ -109,24 +121,7 @@ package struct ConversionPlan: Sendable {
         let name = names.queue.name
         // If the temporary queue exists, an earlier conversion was interrupted.
         if let temporary = topology.behaviour(of: names.temporary.name.exact)?.queue {
-            let text = temporary.arguments[Record.argument]?.stringValue ?? ""
-            guard let record = try? JSONDecoder().decode(Record.self, from: Data(text.utf8)) else {
-                throw .conversion("the queue \(temporary.name) exists, and does not belong to a conversion")
-            }
-            self.record = record
-            stage = .interrupted
-            hasAllowedReaddressing = temporary.arguments[Self.readdressingArgument] == true
-            details = ["Finishes the interrupted conversion of \(name), or rolls it back if it cannot be finished."]
-            warnings = [ConversionResult.duplicates.capitalizedFirst + ".", declarationAdvice]
-            if let policy = record.policy, !policies.contains(where: { !$0.isOperator && $0.id == policy.id }) {
-                details.append(
-                    "It gets the policy \(policy.name), unless you have cleared that: \(listed(policy.definition)).")
-                if var queue = topology.behaviour(of: name.exact)?.queue, queue.type == .quorum {
-                    queue.effectivePolicyDefinition =
-                        PolicyIndex(policies + [policy], on: broker).choice(for: queue).definition
-                    capacity = QueueBehaviour(queue, on: broker).capacity
-                }
-            }
+            try planResumption(from: temporary, in: topology, policies: policies, on: broker)
             return
         }
         guard let queue = topology.behaviour(of: name.exact)?.queue else {
@@ -140,8 +135,40 @@ package struct ConversionPlan: Sendable {
             details = ["\(name) is already a quorum queue."]
             return
         }
+        try planNewConversion(of: queue, in: topology, policies: policies, on: broker)
+    }
+
+    /// Plans the rest of an interrupted conversion from the record in the arguments of its temporary queue.
+    private mutating func planResumption(
+        from temporary: QueueInfo, in topology: VhostTopology, policies: [PolicyInfo], on broker: EndpointCapabilities
+    ) throws(EndpointError) {
+        let name = names.queue.name
+        let text = temporary.arguments[Record.argument]?.stringValue ?? ""
+        guard let record = try? JSONDecoder().decode(Record.self, from: Data(text.utf8)) else {
+            throw .conversion("the queue \(temporary.name) exists, and does not belong to a conversion")
+        }
+        self.record = record
+        stage = .interrupted
+        hasAllowedReaddressing = temporary.arguments[Self.readdressingArgument] == true
+        details = ["Finishes the interrupted conversion of \(name), or rolls it back if it cannot be finished."]
+        warnings = [ConversionResult.duplicates.capitalizedFirst + ".", declarationAdvice]
+        if let policy = record.policy, !policies.contains(where: { !$0.isOperator && $0.id == policy.id }) {
+            details.append(
+                "It gets the policy \(policy.name), unless you have cleared that: \(settingsText(policy.definition)).")
+            if var queue = topology.behaviour(of: name.exact)?.queue, queue.type == .quorum {
+                queue.effectivePolicyDefinition =
+                    PolicyIndex(policies + [policy], on: broker).choice(for: queue).definition
+                capacity = QueueBehaviour(queue, on: broker).capacity
+            }
+        }
+    }
+
+    private mutating func planNewConversion(
+        of queue: QueueInfo, in topology: VhostTopology, policies: [PolicyInfo], on broker: EndpointCapabilities
+    ) throws(EndpointError) {
+        let name = names.queue.name
         let index = PolicyIndex(policies, on: broker)
-        if let obstacle = queue.obstacleToConversion ?? obstacle(in: topology, index, on: broker) {
+        if let obstacle = queue.obstacleToConversion ?? obstacleToConversion(in: topology, index, on: broker) {
             throw .conversion(obstacle)
         }
         record = Record(durable: queue.durable != false, arguments: queue.arguments)
@@ -155,7 +182,8 @@ package struct ConversionPlan: Sendable {
             of: queue, policies, index, liftsLimit: liftsLimit && maySetPolicy, on: broker)
         let policiesAfterConversion = policies + [record.policy].compactMap { $0 }
         planWayBack(of: queue, in: topology)
-        try describe(queue, policySentence, in: topology, PolicyIndex(policiesAfterConversion, on: broker), on: broker)
+        try planQueuesAndNotice(
+            for: queue, policySentence, in: topology, PolicyIndex(policiesAfterConversion, on: broker), on: broker)
     }
 
     /// Sets ``sharedExchanges`` and ``permissions``, which are needed to move the messages into the new queue.
@@ -171,7 +199,9 @@ package struct ConversionPlan: Sendable {
 
     // MARK: Obstacles
 
-    private func obstacle(in topology: VhostTopology, _ policies: PolicyIndex, on broker: EndpointCapabilities)
+    private func obstacleToConversion(
+        in topology: VhostTopology, _ policies: PolicyIndex, on broker: EndpointCapabilities
+    )
         -> String?
     {
         let name = names.queue.name
@@ -186,7 +216,11 @@ package struct ConversionPlan: Sendable {
                 return obstacle
             }
         }
-        // Check that no policy would make the temporary queue drop or federate messages.
+        return obstacleToTemporaryQueue(policies)
+    }
+
+    /// Names the policy that would make the temporary queue drop or federate messages; nil if there is none.
+    private func obstacleToTemporaryQueue(_ policies: PolicyIndex) -> String? {
         var temporary = QueueInfo(vhost: names.temporary.vhost, name: names.temporary.name)
         temporary.type = .quorum
         let (policy, definition) = policies.choice(for: temporary)
@@ -205,7 +239,7 @@ package struct ConversionPlan: Sendable {
                 $0.definition.keys.contains(where: unsafeSettings.keys.contains) ? "operator policy \($0.name)" : nil
             }
         return
-            "the \(operatorPolicyTitle ?? "policy \(policy ?? "")") would give the temporary queue \(temporary.name) \(listed(unsafeSettings)), "
+            "the \(operatorPolicyTitle ?? "policy \(policy ?? "")") would give the temporary queue \(temporary.name) \(settingsText(unsafeSettings)), "
             + "which could drop or federate messages; exclude that queue from the policy's pattern"
     }
 
@@ -219,41 +253,22 @@ package struct ConversionPlan: Sendable {
     ) throws(EndpointError) -> String? {
         let classicPolicy = index.matching(queue.id, .classicQueue)
         let quorumPolicy = index.matching(queue.id, .quorumQueue)
-        func queueSettings(_ policy: PolicyInfo?) -> [String: JSONValue] {
-            (policy?.definition ?? [:]).filter { $0.key != "alternate-exchange" }
-        }
         // If the queue's operator policy will no longer apply, the new policy must carry its settings too.
         let lostOperatorPolicy = index.matching(queue.id, .classicQueue, isOperator: true).flatMap {
             $0 == index.matching(queue.id, .quorumQueue, isOperator: true) ? nil : $0
         }
-        var wantedSettings = forQuorumQueue(
-            lostOperatorPolicy == nil ? queueSettings(classicPolicy) : queue.effectivePolicyDefinition ?? [:],
-            prefix: "")
-        func canApplyToClassicQueues(_ policy: PolicyInfo) -> Bool {
-            policy.targets(.classic) && policy.settings(lackedBy: .classic, in: PolicyTable(broker)).isEmpty
-        }
-        // A policy that cannot apply to classic queues was written for queues like the new one, so its settings are
-        // kept.
-        if let quorumPolicy, !canApplyToClassicQueues(quorumPolicy) {
-            wantedSettings.merge(queueSettings(quorumPolicy)) { own, _ in own }
-        }
-        // `x-overflow` overrides the policy in a classic queue, but the policy would win in a quorum queue. Leave the
-        // setting out of the policy, so that the argument still applies.
-        if queue.arguments["x-overflow"] != nil { wantedSettings["overflow"] = nil }
-        let keepsSettings = wantedSettings == queueSettings(quorumPolicy)
+        var wantedSettings = settingsToKeep(
+            lostOperatorPolicy == nil ? Self.queueSettings(classicPolicy) : queue.effectivePolicyDefinition ?? [:],
+            of: queue, quorumPolicy: quorumPolicy, on: broker)
+        let keepsSettings = wantedSettings == Self.queueSettings(quorumPolicy)
         if liftsLimit, wantedSettings["delivery-limit"] != -1 {
             wantedSettings["delivery-limit"] = .integer(QueueBehaviour.unreachableDeliveryLimit)
         }
-        guard wantedSettings != queueSettings(quorumPolicy) else {
+        guard wantedSettings != Self.queueSettings(quorumPolicy) else {
             return quorumPolicy.flatMap { $0 == classicPolicy ? nil : "The policy \($0.name) will apply to it." }
         }
         let name = "quorum.\(queue.name)"
-        if policies.contains(where: { !$0.isOperator && $0.name.exact == name.exact }) {
-            throw .conversion("it needs a new policy, but a policy named \(name) exists")
-        }
-        if broker.user?.has(.policymaker) == false {
-            throw .conversion("it needs a new policy, which requires the policymaker tag")
-        }
+        try Self.requirePolicyCanBeAdded(named: name, to: policies, on: broker)
         // A policy cannot be empty, so add a setting that changes nothing.
         if wantedSettings.isEmpty { wantedSettings["overflow"] = record.quorum.arguments["x-overflow"] ?? "drop-head" }
         let highestPriority = max(classicPolicy?.priority ?? 0, quorumPolicy?.priority ?? 0)
@@ -271,12 +286,48 @@ package struct ConversionPlan: Sendable {
             } else {
                 "The policy \(quorumPolicy?.name ?? "") would change its settings"
             }
-        return "\(reason), so it gets a policy of its own, \(name): \(listed(wantedSettings))."
+        return "\(reason), so it gets a policy of its own, \(name): \(settingsText(wantedSettings))."
+    }
+
+    /// The settings of a policy that concern queues.
+    private static func queueSettings(_ policy: PolicyInfo?) -> [String: JSONValue] {
+        (policy?.definition ?? [:]).filter { $0.key != "alternate-exchange" }
+    }
+
+    /// The policy settings with which the quorum queue behaves as the classic queue did with `oldSettings`.
+    private func settingsToKeep(
+        _ oldSettings: [String: JSONValue], of queue: QueueInfo, quorumPolicy: PolicyInfo?,
+        on broker: EndpointCapabilities
+    ) -> [String: JSONValue] {
+        var wantedSettings = forQuorumQueue(oldSettings, prefix: "")
+        func canApplyToClassicQueues(_ policy: PolicyInfo) -> Bool {
+            policy.targets(.classic) && policy.settings(lackedBy: .classic, in: PolicyTable(broker)).isEmpty
+        }
+        // A policy that cannot apply to classic queues was written for queues like the new one, so its settings are
+        // kept.
+        if let quorumPolicy, !canApplyToClassicQueues(quorumPolicy) {
+            wantedSettings.merge(Self.queueSettings(quorumPolicy)) { own, _ in own }
+        }
+        // `x-overflow` overrides the policy in a classic queue, but the policy would win in a quorum queue. Leave the
+        // setting out of the policy, so that the argument still applies.
+        if queue.arguments["x-overflow"] != nil { wantedSettings["overflow"] = nil }
+        return wantedSettings
+    }
+
+    private static func requirePolicyCanBeAdded(
+        named name: String, to policies: [PolicyInfo], on broker: EndpointCapabilities
+    ) throws(EndpointError) {
+        if policies.contains(where: { !$0.isOperator && $0.name.exact == name.exact }) {
+            throw .conversion("it needs a new policy, but a policy named \(name) exists")
+        }
+        if broker.user?.has(.policymaker) == false {
+            throw .conversion("it needs a new policy, which requires the policymaker tag")
+        }
     }
 
     /// Sets ``capacity``, the settings of the temporary queue, and the ``details`` and ``warnings`` for the user.
-    private mutating func describe(
-        _ queue: QueueInfo, _ policySentence: String?, in topology: VhostTopology, _ policies: PolicyIndex,
+    private mutating func planQueuesAndNotice(
+        for queue: QueueInfo, _ policySentence: String?, in topology: VhostTopology, _ policies: PolicyIndex,
         on broker: EndpointCapabilities
     ) throws(EndpointError) {
         var quorumQueue = queue
@@ -287,25 +338,33 @@ package struct ConversionPlan: Sendable {
         let newRules = QueueRules(type: .quorum, arguments: quorumQueue.arguments, policy: definition)
         quorumQueue.effectivePolicyDefinition = definition
         capacity = QueueBehaviour(quorumQueue, on: broker).capacity
+        try planTemporaryQueue(keepingDeadLetterSettingsOf: oldRules)
+        warnings.append(declarationAdvice)
+        warnOfChangedBehaviour(from: oldRules, to: newRules, on: broker)
+        warnOfMomentWithoutQueue(queue, in: topology)
+        details = detailSentences(for: queue, becoming: quorumQueue, policySentence: policySentence, on: broker)
+    }
 
-        // The temporary queue gets a delivery limit, because only then do requeued messages keep their position. It
-        // also gets the old dead-letter settings, so that a message whose own TTL ends there is dead-lettered as
-        // before.
+    /// The temporary queue gets a delivery limit, because only then do requeued messages keep their position. It also
+    /// gets the old dead-letter settings, so that a message whose own TTL ends there is dead-lettered as before.
+    private mutating func planTemporaryQueue(keepingDeadLetterSettingsOf oldRules: QueueRules) throws(EndpointError) {
         temporary = QueueSettings(
             type: .quorum, arguments: ["x-delivery-limit": .integer(QueueBehaviour.unreachableDeliveryLimit)])
-        temporary.arguments["x-dead-letter-exchange"] = oldRules.deadLetterExchange.map(JSONValue.string)
-        temporary.arguments["x-dead-letter-routing-key"] = oldRules.deadLetterExchange.flatMap { _ in
-            oldRules.deadLetterKey
+        if let exchange = oldRules.deadLetterExchange {
+            temporary.arguments["x-dead-letter-exchange"] = .string(exchange)
+            temporary.arguments["x-dead-letter-routing-key"] = oldRules.deadLetterKey.map(JSONValue.string)
         }
-        .map(JSONValue.string)
         let encoder = JSONEncoder()
         encoder.outputFormatting = .sortedKeys
         guard let text = try? encoder.encode(record) else {
             throw .conversion("its arguments cannot be written as JSON")
         }
         temporary.arguments[Record.argument] = .string(String(decoding: text, as: UTF8.self))
+    }
 
-        warnings.append(declarationAdvice)
+    private mutating func warnOfChangedBehaviour(
+        from oldRules: QueueRules, to newRules: QueueRules, on broker: EndpointCapabilities
+    ) {
         if broker.isRabbitMQ4 {
             warnings.append(
                 "A quorum queue always has priorities, of its own kind: messages with different priorities change their order."
@@ -328,6 +387,9 @@ package struct ConversionPlan: Sendable {
         if let time = newRules.expires {
             warnings.append("The queue is deleted after \(time.asDuration) without a consumer, so start them in time.")
         }
+    }
+
+    private mutating func warnOfMomentWithoutQueue(_ queue: QueueInfo, in topology: VhostTopology) {
         let deadLetterSources = topology.deadLetterSources(of: queue.name).filter {
             topology.rules(of: $0)?.deadLetterExchange == ""
         }
@@ -335,18 +397,24 @@ package struct ConversionPlan: Sendable {
             "The queue does not exist for a moment. A message that is sent to it by its name then has no route"
                 + (deadLetterSources.isEmpty
                     ? "." : "; that includes dead letters from \(Figures.some(deadLetterSources))."))
+    }
 
+    private func detailSentences(
+        for queue: QueueInfo, becoming quorumQueue: QueueInfo, policySentence: String?, on broker: EndpointCapabilities
+    ) -> [String] {
+        let definition = quorumQueue.effectivePolicyDefinition ?? [:]
+        let newRules = QueueRules(type: .quorum, arguments: quorumQueue.arguments, policy: definition)
         let argumentKeys = quorumQueue.arguments.keys.filter { $0.hasPrefix("x-") }.map { String($0.dropFirst(2)) }
         let keys = argumentKeys + definition.keys
         let effectiveSettings = keys.filter { $0 != "queue-type" }.compactMap { key in newRules[key].map { (key, $0) } }
         let settings = Dictionary(effectiveSettings) { _, last in last }
         let lostPolicyKeys = (queue.effectivePolicyDefinition ?? [:]).keys.filter { newRules[$0] == nil }.sorted()
         let countClause = queue.messages.map { " (\($0.grouped) now)" } ?? ""
-        details = [
+        return [
             "Converts \(queue.name) to a quorum queue. It keeps its name, its bindings and its messages\(countClause), in order and with "
                 + "their routing keys.",
             settings.isEmpty
-                ? "It will have the broker's default settings." : "Its settings will be: \(listed(settings)).",
+                ? "It will have the broker's default settings." : "Its settings will be: \(settingsText(settings)).",
             policySentence,
             lostPolicyKeys.isEmpty
                 ? nil : "These policy keys do not exist for quorum queues: \(lostPolicyKeys.joined(separator: ", ")).",
@@ -367,7 +435,7 @@ package struct ConversionPlan: Sendable {
         let newArguments = record.quorum.arguments
         let removedKeys = record.arguments.keys.filter { newArguments[$0] == nil }.sorted()
         let changedArguments = newArguments.filter { record.arguments[$0.key] != $0.value }
-        return "Clients must declare it \(record.durable ? "" : "as durable, ")with \(listed(changedArguments))"
+        return "Clients must declare it \(record.durable ? "" : "as durable, ")with \(settingsText(changedArguments))"
             + (removedKeys.isEmpty ? "" : " and without \(removedKeys.joined(separator: ", "))")
             + ". Consumers must not use global QoS."
     }
@@ -386,7 +454,7 @@ private func forQuorumQueue(_ settings: [String: JSONValue], prefix: String) -> 
     return supportedSettings
 }
 
-private func listed(_ settings: [String: JSONValue]) -> String {
+private func settingsText(_ settings: [String: JSONValue]) -> String {
     let pairs = settings.sorted { $0.key < $1.key }.map { key, value in
         value == "" ? "\(key)=\"\"" : "\(key)=\(value)"
     }

@@ -24,14 +24,19 @@ struct QueueClients {
         } catch let error where error.isRefusal {
             // The clients are still reported, only without their names.
         }
-        let publishers = channels.filter { $0.messageStats?.publish?.rate ?? 0 > 0 }.map { channel in
-            ClientIdentity(channel.connectionDetails, among: connections)?.words ?? "channel \(channel.name)"
-        }
+        let publishers = publisherNames(of: channels, among: connections)
         return QueueClients(
             consumers: consumers.map {
                 ClientIdentity($0.channelDetails, among: connections)?.words ?? "the tag \($0.consumerTag)"
             },
             publishers: getsMessages ? publishers : nil)
+    }
+
+    /// The names of the clients whose channels are publishing now.
+    private static func publisherNames(of channels: [ChannelInfo], among connections: [ConnectionInfo]) -> [String] {
+        channels.filter { ($0.messageStats?.publish?.rate ?? 0) > 0 }.map { channel in
+            ClientIdentity(channel.connectionDetails, among: connections)?.words ?? "channel \(channel.name)"
+        }
     }
 
     /// The clients as text, such as "it is consumed by …"; nil if the queue has none.
