@@ -21,7 +21,7 @@ extension BrokerOptions {
         if faults, nodeCount == 1 { throw Failure("--faults requires a cluster: use --nodes 3", .usage) }
         let users = try login.users()
         OpenFiles.raiseLimit()
-        if let access = access(of: login.user) { Main.standardError(access) }
+        if let access = remoteAccessNotice(for: login.user) { Main.standardError(access) }
         let path = ephemeral ? nil : data ?? defaultData
         let options = path.map { DataOptions(path: $0, sync: sync.mode, salvages: salvage) }
         let ports = try listeningPorts(

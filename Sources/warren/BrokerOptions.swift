@@ -89,7 +89,7 @@ struct BrokerOptions: ParsableArguments {
 
     /// The first option that differs from its default. Of the TLS options, the certificate stands for those that
     /// require it.
-    var firstGiven: String? {
+    var firstGivenOption: String? {
         get throws {
             let defaults = try Self.parse([])
             let options = [
@@ -156,18 +156,18 @@ struct BrokerOptions: ParsableArguments {
         }
         node.memoryElsewhere = { [bodies = management.bodies] in bodies.bytes }
         if let log {
-            node.report = { log.note($0, of: $1) }
-            management.loginRefused = { log.note(.loginRefused(user: $0, address: $1), of: "management") }
+            node.report = { log.record($0, of: $1) }
+            management.loginRefused = { log.record(.loginRefused(user: $0, address: $1), of: "management") }
             management.connectionClosed = {
-                log.note(.connectionClosed(user: "", address: $0, reason: $1), of: "management")
+                log.record(.connectionClosed(user: "", address: $0, reason: $1), of: "management")
             }
         }
         return (node, management)
     }
 
     /// A message that says who can log in from other machines; nil if they cannot connect.
-    func access(of user: String?) -> String? {
-        guard bind != "localhost", !ThisMachine.isSource(bind, of: nil) else { return nil }
+    func remoteAccessNotice(for user: String?) -> String? {
+        guard bind != "localhost", !ThisMachine.isOrigin(ofPeer: bind, localAddress: nil) else { return nil }
         guard let user else {
             return """
                 warren: other machines can connect to \(bind), but guest cannot log in from there. If the broker has no \

@@ -107,11 +107,11 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
     /// Throws if the check found a problem at the `--fail-on` level, or could not finish.
     private func failIfNeeded(after check: Check) throws {
         if !check.problems(from: failOn.problemSeverity).isEmpty {
-            if let delay = check.delay { throw Failure(delay, .no) }
+            if let timeoutMessage = check.timeoutMessage { throw Failure(timeoutMessage, .no) }
             throw ExitCode(ExitStatus.no.rawValue)
         }
         if let error = check.failure { throw error.failure }
-        if let delay = check.delay { throw Failure(delay, .unavailable) }
+        if let timeoutMessage = check.timeoutMessage { throw Failure(timeoutMessage, .unavailable) }
     }
 
     private func printLines(_ lines: [String]) { print(lines.map(\.visible).joined(separator: "\n")) }

@@ -47,12 +47,12 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
 
     /// Throws if an option for the embedded broker is given with a remote one, or the other way round.
     private func refuseUnusedOptions(_ remote: EndpointOptions) throws {
-        if remote.namesBroker, let option = try broker.firstGiven {
+        if remote.namesBroker, let option = try broker.firstGivenOption {
             throw Failure(
                 "\(option) is for Warren's own broker, which is not started with an address or --context. "
                     + "Remove one of them", .usage)
         }
-        if !remote.namesBroker, let option = remote.firstGiven {
+        if !remote.namesBroker, let option = remote.firstGivenOption {
             throw Failure("\(option) is for a remote broker: specify its address or --context NAME", .usage)
         }
     }

@@ -35,7 +35,7 @@ struct ConsoleSession {
             options.otherBrokers = { other throws(EndpointError) in try await other.definitions() }
             options.drills = ScratchCluster()
             options.recording = writer
-            options.tellAfterwards = Main.warn
+            options.onUnseenWarning = Main.warn
             return try ConsoleRunner(broker: first, options: options, open: contexts.open).run()
         }
     }

@@ -122,7 +122,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
             // An error in the story cancels the traffic.
             async let traffic: Void = workload.run(until: { for await _ in story {} }, draining: Self.maxDelivery)
             do {
-                try await DemoStory.tell(on: broker, actionLog: log, say: Main.standardOutput)
+                try await DemoStory.run(on: broker, actionLog: log, say: Main.standardOutput)
             } catch let failure as DemoStory.Failure {
                 throw Failure(failure.description, .unavailable)
             }

@@ -32,7 +32,7 @@ struct DisplayOptions: ParsableArguments {
         if record == StandardStream.name {
             throw ValidationError("--record cannot use standard output, which is the screen; use 'warren record -'")
         }
-        if let patience, !Context.patiences.contains(patience) {
+        if let patience, !Context.patienceRange.contains(patience) {
             throw ValidationError("--patience: use 2 to 300 seconds")
         }
         guard let refresh else { return }

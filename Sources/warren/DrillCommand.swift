@@ -220,8 +220,8 @@ struct DrillCommand: Subcommand {
             }
         }
 
-        /// Runs the drills and prints their reports. After one that did not finish, the broker is in an unknown state, so
-        /// no more are run.
+        /// Runs the drills and prints their reports. After one that did not finish, the broker is in an unknown state,
+        /// so no more are run.
         private func runAll(
             _ drills: [Drill], _ run: (Drill, @escaping @Sendable (DrillReport) -> Void) async -> DrillReport
         ) async throws -> [DrillReport] {

@@ -63,7 +63,7 @@ struct EndpointOptions: ParsableArguments {
     var namesBroker: Bool { context != nil || !addresses.isEmpty }
 
     /// The first given option that applies only to a remote broker; nil if there is none.
-    var firstGiven: String? {
+    var firstGivenOption: String? {
         let options = [
             ("--vhost", vhost != nil),
             ("--insecure", insecure), ("--cacertfile", cacertfile != nil), ("--certfile", certfile != nil),
@@ -82,7 +82,7 @@ struct EndpointOptions: ParsableArguments {
 
     /// Returns these options plus the addresses that were given as plain arguments instead of with `--connect`.
     func adding(_ words: [String]) throws -> EndpointOptions {
-        if let word = words.first(where: { !BrokerAddress.isMeant(by: $0) }) {
+        if let word = words.first(where: { !BrokerAddress.looksLikeAddress($0) }) {
             let isSubcommand = WarrenCommand.configuration.subcommands.contains { $0.name == word }
             let advice = isSubcommand ? "A subcommand comes first: warren \(word) ADDRESS" : Self.advice(word)
             throw Failure("'\(word)' is not an address. \(advice)", .usage)
@@ -119,7 +119,7 @@ struct EndpointOptions: ParsableArguments {
             let connector = Connector(
                 typedAddresses + plan.urls.map(BrokerAddress.init(url:)), user: try user(of: plan),
                 ask: canPrompt ? LoginPrompt.ask : nil,
-                say: Main.warn, knock: plan.knock)
+                say: Main.warn, knock: plan.tryLogin)
             (plan.urls, plan.login) = try await connector.find()
             return try RemoteTarget(plan)
         } catch {
@@ -190,7 +190,7 @@ extension EndpointOptions {
     /// Runs some work on the first endpoint that answers, and closes all endpoints afterwards.
     func withEndpoint<Value>(_ work: (RemoteEndpoint, RemoteTarget) async throws -> Value) async throws -> Value {
         try await withTarget { target in
-            let endpoint = target.endpoints[try await RemoteEndpoint.firstOverview(of: target.endpoints).place]
+            let endpoint = target.endpoints[try await RemoteEndpoint.firstOverview(of: target.endpoints).index]
             do { return try await work(endpoint, target) } catch EndpointError.notFound(let object) {
                 // The API has answered, so the missing object is one that the user named.
                 throw Failure(EndpointError.notFound(object).message, .usage)

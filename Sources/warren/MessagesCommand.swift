@@ -44,7 +44,7 @@ struct MessagesCommand: Subcommand {
         @OptionGroup var options: Options
 
         func run() async throws {
-            var (options, names) = try options.reading(words, ["QUEUE", "FILE"])
+            var (options, names) = try options.splittingOperands(words, ["QUEUE", "FILE"])
             func save(to path: String) async throws {
                 try await options.run {
                     MoveOrder(from: QueueID(vhost: $0, name: names[0]), to: .file(path), keeps: !take)
@@ -86,7 +86,7 @@ struct MessagesCommand: Subcommand {
         }
 
         func run() async throws {
-            let (options, names) = try options.reading(words, ["FILE"], more: 1)
+            let (options, names) = try options.splittingOperands(words, ["FILE"], more: 1)
             let file = try StandardStream.path(toRead: names[0])
             let queue = names.dropFirst().first
             // Standard input has other messages each time, so there is no earlier restore to resume.
@@ -151,7 +151,7 @@ struct MessagesCommand: Subcommand {
         }
 
         func run() async throws {
-            let (options, names) = try options.reading(words, ["QUEUE"])
+            let (options, names) = try options.splittingOperands(words, ["QUEUE"])
             let queue = names[0]
             guard let to else {
                 return try await options.run { MoveOrder(from: QueueID(vhost: $0, name: queue), to: .origin) }
@@ -222,7 +222,7 @@ struct MessagesCommand: Subcommand {
 
         /// Splits the arguments into the broker's addresses and the command's own arguments. Returns the options with
         /// those addresses added, and the command's arguments; see ``Operands``.
-        func reading(_ words: [String], _ names: [String], more: Int = 0) throws -> (Options, [String]) {
+        func splittingOperands(_ words: [String], _ names: [String], more: Int = 0) throws -> (Options, [String]) {
             let operands = try Operands(words, names, more: more, at: remote, for: .changing)
             var options = self
             options.consent.remote = operands.remote
@@ -230,7 +230,7 @@ struct MessagesCommand: Subcommand {
         }
 
         private func printResult(_ tally: MoveTally, of order: MoveOrder) {
-            let line = "\(order.from.name): \(tally.words(order))".visible
+            let line = "\(order.from.name): \(tally.summary(for: order))".visible
             if printsMessages { Main.standardError(line) } else { Main.standardOutput(line) }
         }
 
@@ -278,7 +278,7 @@ struct MessagesCommand: Subcommand {
         }
 
         private func firstAnsweringEndpoint(of broker: RemoteTarget) async throws -> RemoteEndpoint {
-            let index = try await RemoteEndpoint.firstOverview(of: broker.endpoints).place
+            let index = try await RemoteEndpoint.firstOverview(of: broker.endpoints).index
             return broker.endpoints[index]
         }
 
@@ -304,7 +304,8 @@ struct MessagesCommand: Subcommand {
             }
         }
 
-        /// Says what will happen, and asks unless `--yes` was given. With `--yes`, only an order with warnings is described.
+        /// Says what will happen, and asks unless `--yes` was given. With `--yes`, only an order with warnings is
+        /// described.
         private func confirm(_ plan: MovePlan, place: String, adding extraLines: [String] = []) async throws {
             let notice = MoveNotice(plan)
             let order = plan.order

@@ -13,9 +13,9 @@ final class ReloadSignal {
         source.setEventHandler { @Sendable in
             do {
                 try tls.reload()
-                log.tell(.info, "tls: reloaded the files; the certificate is valid until \(tls.expiry.text)")
+                log.writeAlways(.info, "tls: reloaded the files; the certificate is valid until \(tls.expiry.text)")
             } catch {
-                log.tell(.error, "tls: keeping the old certificate, key and authorities: \(error)")
+                log.writeAlways(.error, "tls: keeping the old certificate, key and authorities: \(error)")
             }
         }
         source.resume()

@@ -98,7 +98,8 @@ struct SnapshotCommand: AsyncParsableCommand, Subcommand {
 }
 
 extension EndpointOptions {
-    /// Reads one panel of the broker. Without `withAllPages`, a long list has only the page that the console would load.
+    /// Reads one panel of the broker. Without `withAllPages`, a long list has only the page that the console would
+    /// load.
     func snapshot(
         of panel: PanelID, size: Size = ConsoleSession.snapshotSize, diagnoses: Bool = false, withAllPages: Bool
     ) async throws -> Snapshot {

@@ -77,12 +77,14 @@ struct TLSArguments: ParsableArguments {
         let options = TLSOptions(certificate: certificate, key: key, passphraseFile: passphraseFile, clients: clients)
         let tls: ServerTLS
         do {
-            tls = try ServerTLS(options) { log?.note(.connectionClosed(user: "", address: $0, reason: $1), of: "tls") }
+            tls = try ServerTLS(options) {
+                log?.record(.connectionClosed(user: "", address: $0, reason: $1), of: "tls")
+            }
         } catch {
             throw Failure(error.description, .usage)
         }
-        if tls.expiry.isOver {
-            log?.tell(.error, "tls: the certificate in \(certificate) expired at \(tls.expiry.text)")
+        if tls.expiry.hasExpired {
+            log?.writeAlways(.error, "tls: the certificate in \(certificate) expired at \(tls.expiry.text)")
         }
         return tls
     }

@@ -34,7 +34,7 @@ struct WarrenCommand: AsyncParsableCommand {
 
             let children = command.configuration.subcommands
             if children.isEmpty || word.hasPrefix("-") || word == "help" { return }
-            if command == Self.self, BrokerAddress.isMeant(by: word) { return }
+            if command == Self.self, BrokerAddress.looksLikeAddress(word) { return }
             guard let child = children.first(where: { $0.name == word }) else {
                 let validWords = children.map { $0.name } + (command == Self.self ? ["localhost", "help"] : [])
                 let advice =

@@ -61,8 +61,9 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
         }
         let connection = node.accept(
             peer: text(context.remoteAddress), local: text(context.localAddress),
-            isFromThisMachine: ThisMachine.isSource(
-                context.remoteAddress?.ipAddress, of: context.localAddress?.ipAddress), now: driver.now)
+            isFromThisMachine: ThisMachine.isOrigin(
+                ofPeer: context.remoteAddress?.ipAddress, localAddress: context.localAddress?.ipAddress),
+            now: driver.now)
         connection.tls = tls
         connection.transport = self
         self.connection = connection

@@ -56,13 +56,13 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
         let node: Node
         if let data {
             let directory = try DataDirectory(path: data.path, isMember: membership != nil)
-            guard !isJournalGone || data.salvages else { throw directory.isGone }
+            guard !isJournalGone || data.salvages else { throw directory.missingJournalError }
             if let membership {
                 let seconds = UInt64(Date().timeIntervalSince1970)
                 configuration.cluster = membership(try directory.raiseIncarnation(above: seconds))
             }
             let files = FileStorage(
-                directory, sync: data.sync, roomBytes: FileStorage.room(for: configuration.segmentBytes)
+                directory, sync: data.sync, roomBytes: FileStorage.preallocatedBytes(for: configuration.segmentBytes)
             ) { [eventLoop] in eventLoop.execute($0) }
             configuration.storage = files
             // A cluster node's incarnation (the number of this start) is stored beside its journal. A single node uses

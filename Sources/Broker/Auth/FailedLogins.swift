@@ -30,7 +30,7 @@ package struct FailedLogins: Sendable {
 
     /// Records a failed login and returns how many milliseconds to delay the reply. `now` is in milliseconds, on any
     /// clock.
-    package mutating func note(_ name: String, from address: String, at now: UInt64) -> UInt64 {
+    package mutating func recordFailure(of name: String, from address: String, at now: UInt64) -> UInt64 {
         let key = entryKey(for: name, from: address, at: now)
         var earlierFailures = 0
         if let entry = entries[key], entry.isRecent(at: now) { earlierFailures = entry.count }

@@ -1,7 +1,8 @@
 import WarrenLocalCluster
 
 extension EmbeddedBroker {
-    /// How a broker is started. By default it is one node that keeps nothing on disk, with an AMQP port on the loopback address.
+    /// How a broker is started. By default it is one node that keeps nothing on disk, with an AMQP port on the loopback
+    /// address.
     ///
     /// Each port number applies to the first node, and the other nodes use the following numbers. 0 means any free
     /// port, and nil means that the port is not opened.

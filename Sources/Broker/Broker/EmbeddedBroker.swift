@@ -19,8 +19,8 @@ public struct EmbeddedBroker: Sendable {
     private let services: RunningServices
 
     /// Starts the broker, and returns when all of its nodes accept connections.
-    /// - Throws: ``Failure`` if an option is invalid, a port is in use or the data directory cannot be used. Nothing is left
-    ///   running then.
+    /// - Throws: ``Failure`` if an option is invalid, a port is in use or the data directory cannot be used. Nothing is
+    ///   left running then.
     public static func start(_ options: Options = Options()) async throws(Failure) -> EmbeddedBroker {
         if let problem = options.problem { throw Failure(description: problem) }
         return try await translatingErrors {
@@ -54,7 +54,8 @@ public struct EmbeddedBroker: Sendable {
     public var managementAddresses: [String] { services.httpAddresses }
 
     /// Opens a connection without a socket, to the virtual host "/" on a node, by default the first.
-    /// - Throws: `BrokerError.refused` for a wrong password or an unknown node, and `BrokerError.stopped` if the node is down.
+    /// - Throws: `BrokerError.refused` for a wrong password or an unknown node, and `BrokerError.stopped` if the node
+    ///   is down.
     public func connect(
         to node: String? = nil, user: String = "guest", password: String = "guest"
     ) async throws(BrokerError) -> EmbeddedConnection {
@@ -77,7 +78,8 @@ public struct EmbeddedBroker: Sendable {
     }
 
     /// Crashes, pauses, isolates or restarts a node, or cuts or heals a link. Returns when that is done.
-    /// - Throws: ``Failure`` without ``Options/allowsFaults``, for an unknown node, or if the node's state does not allow it.
+    /// - Throws: ``Failure`` without ``Options/allowsFaults``, for an unknown node, or if the node's state does not
+    ///   allow it.
     public func inject(_ fault: Fault) async throws(Failure) {
         try await Self.translatingErrors { try await services.endpoint.inject(fault) }
     }

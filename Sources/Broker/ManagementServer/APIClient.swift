@@ -14,6 +14,7 @@ extension APIClient {
     init(_ channel: any Channel) {
         let address = channel.remoteAddress?.ipAddress
         self.init(
-            address: address ?? "", isOnThisMachine: ThisMachine.isSource(address, of: channel.localAddress?.ipAddress))
+            address: address ?? "",
+            isOnThisMachine: ThisMachine.isOrigin(ofPeer: address, localAddress: channel.localAddress?.ipAddress))
     }
 }

@@ -58,7 +58,7 @@ struct APIFailure: Error, Hashable {
         case .refused(_, let reason), .noUsableListener(_, let reason), .notBegun(_, let reason):
             self = .bad(Self.withoutCode(reason))
         case .forbidden(_, tagNeeded: .some):
-            self = .notYours
+            self = .objectAccessRefused
         case .forbidden, .unauthorized:
             self.init(status: 401, error: "not_authorised", reason: "Access refused.")
         case .throttled:

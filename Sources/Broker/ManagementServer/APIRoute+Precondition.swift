@@ -22,14 +22,15 @@ extension ManagementAPI {
         switch need {
         case .administrator: if !account.has(.administrator) { throw APIFailure.refused("Not administrator user") }
         case .monitoring: if !account.has(.monitoring) { throw APIFailure.refused("Not monitor user") }
-        case .policymaker: if !account.has(.policymaker) { throw APIFailure.notYours }
+        case .policymaker: if !account.has(.policymaker) { throw APIFailure.objectAccessRefused }
         case .management, .sight: break
         }
         guard let vhost, !account.sees(contentsOf: vhost) else { return }
         let needsOnlyVisibility = need == .sight || need == .monitoring
         if needsOnlyVisibility, account.sees(vhost: vhost) { return }
         guard try await has(vhost: vhost) else { throw APIFailure.notFound }
-        throw need == .policymaker ? APIFailure.notYours : .refused("User not authorised to access virtual host")
+        throw need == .policymaker
+            ? APIFailure.objectAccessRefused : .refused("User not authorised to access virtual host")
     }
 
     /// Whether a vhost exists, whether the user may see it or not.
@@ -39,7 +40,7 @@ extension ManagementAPI {
 }
 
 extension APIFailure {
-    static let notYours = refused("User not authorised to access object")
+    static let objectAccessRefused = refused("User not authorised to access object")
     static let noVhost = APIFailure(status: 404, error: "not_found", reason: "vhost_not_found")
 
     /// The password is right, but the user may not do this. RabbitMQ answers 401, not 403.

@@ -69,7 +69,7 @@ final class BasicAuthentication: RouterMiddleware {
     /// Reports a refused login, and waits for longer the more often it has failed.
     private func reportAndDelayFailure(of name: String, from client: APIClient) async {
         let now = UInt64((ContinuousClock.now - begin) / .milliseconds(1))
-        let delay = failures.withLock { $0.note(name, from: client.address, at: now) }
+        let delay = failures.withLock { $0.recordFailure(of: name, from: client.address, at: now) }
         settings.loginRefused(name, client.address)
         // The sleep is cancelled only if the client has gone; no answer is needed then.
         try? await Task.sleep(for: .milliseconds(delay))

@@ -8,7 +8,7 @@ internal import WarrenManagementModel
 final class LastInjector: Sendable {
     private let lastAccount = Mutex<Account?>(nil)
 
-    func note(_ account: Account?) { lastAccount.withLock { $0 = account } }
+    func remember(_ account: Account?) { lastAccount.withLock { $0 = account } }
 
     /// Looks up an account at the endpoint. If the endpoint fails and the client is on this machine, the last
     /// injector's account is used instead. Returns nil if there is no such user.

@@ -141,7 +141,7 @@ extension ManagementAPI {
     // MARK: Bindings
 
     func bindings(_ request: APIRequest) async throws -> APIReply {
-        try .json(try await endpoint.bindings(.all(vhost: try await vhostAsked(request))).listed)
+        try .json(try await endpoint.bindings(.all(vhost: try await requestedVhost(request))).listed)
     }
 
     func bindingsBetween(_ request: APIRequest) async throws -> APIReply { try .json(try await findBindings(request)) }
@@ -177,7 +177,7 @@ extension ManagementAPI {
             arguments: body.arguments?.value ?? [:])
         try await endpoint.bind(binding)
         // The location is relative to the request's path. Terraform's provider reads the `properties_key` from it.
-        let location = [binding.destination, binding.named.propertiesKey ?? "~"]
+        let location = [binding.destination, binding.withPropertiesKey.propertiesKey ?? "~"]
             .map { $0.quotedPlus.replacing("+", with: "%20").replacing("%7E", with: "~") }
         return APIReply(status: 201, headers: [.location: location.joined(separator: "/")])
     }
@@ -229,7 +229,7 @@ extension APIFailure {
 extension [BindingInfo] {
     /// The bindings with their `properties_key` set, sorted as RabbitMQ lists them.
     var listed: [BindingInfo] {
-        map(\.named).sorted {
+        map(\.withPropertiesKey).sorted {
             ($0.vhost, $0.source, $0.destination, $0.routingKey, $0.propertiesKey ?? "")
                 < ($1.vhost, $1.source, $1.destination, $1.routingKey, $1.propertiesKey ?? "")
         }
@@ -239,7 +239,7 @@ extension [BindingInfo] {
 extension BindingInfo {
     /// The binding with its `properties_key`, which identifies it among the bindings between the same ends: its routing
     /// key, followed by a hash of its arguments if there are any.
-    var named: BindingInfo {
+    var withPropertiesKey: BindingInfo {
         var named = self
         if arguments.isEmpty {
             named.propertiesKey = routingKey.isEmpty ? "~" : routingKey.quotedPlus

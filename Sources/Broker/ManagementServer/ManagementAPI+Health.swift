@@ -169,7 +169,7 @@ extension ManagementAPI {
     func checkQuorumLeaders(_ request: APIRequest) async throws -> APIReply {
         let pattern = try request.parameters["pattern"].map { try NameExpression($0) }
         return try await check { _ in
-            let queues = try await unrestricted.allQueues(vhost: try await vhostAsked(request))
+            let queues = try await unrestricted.allQueues(vhost: try await requestedVhost(request))
             let leaderlessQueues = queues.filter { queue in
                 guard let members = queue.members, let online = queue.online else { return false }
                 let isLeaderOnline = online.contains { $0 == queue.leader }

@@ -10,12 +10,12 @@ internal import WarrenManagementModel
 /// `/api/nodes`, and what a node is able to do.
 extension ManagementAPI {
     func nodes(_ request: APIRequest) async throws -> APIReply {
-        try .json(withProcess(try await endpoint.nodes()).map(ServedNode.init))
+        try .json(addingProcessStatistics(to: try await endpoint.nodes()).map(ServedNode.init))
     }
 
     func node(_ request: APIRequest) async throws -> APIReply {
         let info = try await node(named: try request.parameter("name"))
-        return try .json(ServedNode(node: withProcess([info])[0]))
+        return try .json(ServedNode(node: addingProcessStatistics(to: [info])[0]))
     }
 
     /// Reports only a node's total memory, because RabbitMQ's breakdown is specific to Erlang. For a node that is down,
@@ -40,7 +40,7 @@ extension ManagementAPI {
 
     /// Adds the process's statistics, such as its open files, to each running node. They are the same for all nodes,
     /// because the nodes of a cluster share one process.
-    func withProcess(_ nodes: [NodeInfo]) -> [NodeInfo] {
+    func addingProcessStatistics(to nodes: [NodeInfo]) -> [NodeInfo] {
         guard endpoint is any NodeInspecting else { return nodes }
         let openFileCount = OpenFiles.count
         let limits = OpenFiles.maxCounts

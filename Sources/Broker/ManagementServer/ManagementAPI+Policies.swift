@@ -5,7 +5,7 @@ extension ManagementAPI {
     func policies(_ request: APIRequest) async throws -> APIReply {
         // RabbitMQ lists them by priority.
         try .json(
-            try await endpoint.policies(vhost: try await vhostAsked(request)).sorted { $0.priority < $1.priority })
+            try await endpoint.policies(vhost: try await requestedVhost(request)).sorted { $0.priority < $1.priority })
     }
 
     func policy(_ request: APIRequest) async throws -> APIReply {

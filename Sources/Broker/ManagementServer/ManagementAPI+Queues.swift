@@ -9,7 +9,7 @@ internal import WarrenManagementModel
 /// `/api/queues`.
 extension ManagementAPI {
     func queues(_ request: APIRequest) async throws -> APIReply {
-        let vhost = try await vhostAsked(request)
+        let vhost = try await requestedVhost(request)
         let isDescending = request.query["sort_reverse"] == "true"
         // The field is nil if the endpoint cannot produce the requested order.
         let defaultField: QueueSortField? = isDescending ? nil : .vhost

@@ -21,7 +21,7 @@ extension ManagementAPI {
     func injectFault(_ request: APIRequest) async throws -> APIReply {
         let faults = try await injector(for: request)
         let fault = try request.json(Fault.self)
-        lastInjector.note(account)
+        lastInjector.remember(account)
         do throws(EndpointError) {
             try await faults.inject(fault)
         } catch .notFound(let what) {

@@ -170,7 +170,7 @@ struct ManagementAPI: Sendable {
     }
 
     func consumers(_ request: APIRequest) async throws -> APIReply {
-        try .json(try await endpoint.consumers(vhost: try await vhostAsked(request)))
+        try .json(try await endpoint.consumers(vhost: try await requestedVhost(request)))
     }
 
     private func connection(named name: String) async throws -> ConnectionInfo {
@@ -184,7 +184,7 @@ struct ManagementAPI: Sendable {
         _ request: APIRequest, _ ask: @Sendable (ListRequest) async throws(EndpointError) -> Page<Item>,
         id: (Item) -> ObjectID
     ) async throws -> APIReply {
-        let items = try await all(ask, vhost: try await vhostAsked(request))
+        let items = try await all(ask, vhost: try await requestedVhost(request))
         return try .list(items.sorted(byID: id), request.query) { id($0).name }
     }
 
@@ -198,7 +198,7 @@ struct ManagementAPI: Sendable {
     }
 
     /// The vhost that the path names, or nil if the request is for all vhosts. Throws 404 if the vhost does not exist.
-    func vhostAsked(_ request: APIRequest) async throws -> String? {
+    func requestedVhost(_ request: APIRequest) async throws -> String? {
         guard let vhost = request.parameters["vhost"] else { return nil }
         try await find(vhost: vhost)
         return vhost

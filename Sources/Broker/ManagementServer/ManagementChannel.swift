@@ -45,7 +45,7 @@ struct ManagementChannel: HTTPChannelHandler {
         try tls?.encrypt(channel)
         let decoder = Self.makeDecoder()
         try pipeline.addHandlers(
-            HTTPResponseEncoder(), decoder, IdleStateHandler(allTimeout: TimeAmount(settings.silence)),
+            HTTPResponseEncoder(), decoder, IdleStateHandler(allTimeout: TimeAmount(settings.idleTimeout)),
             ConnectionGuard(closed: settings.connectionClosed), HTTP1ToHTTPServerCodec(secure: tls != nil))
         return try Value(
             wrappingChannelSynchronously: channel, configuration: .init(isOutboundHalfClosureEnabled: true))

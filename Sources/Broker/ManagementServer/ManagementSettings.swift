@@ -13,9 +13,9 @@ package struct ManagementSettings: Sendable {
     /// The ports that are open with these settings, or with copies of them.
     let listeners = HTTPListeners()
     /// A connection without traffic is closed after this time: see ``ConnectionGuard``.
-    var silence = Duration.seconds(60)
+    var idleTimeout = Duration.seconds(60)
     /// How long the body of a request may take to arrive.
-    var bodyTimeout: Duration { silence * 5 }
+    var bodyTimeout: Duration { idleTimeout * 5 }
     /// The certificate of the encrypted ports. Plain ports need it too: they answer the health check for certificates.
     package var tls: ServerTLS?
     /// Called when a connection is closed because its client does not speak HTTP, with its address and the reason.

@@ -21,7 +21,7 @@ package final class ServerTLS: Sendable {
         /// The expiry time of the server's own certificate, in ISO 8601 format.
         package var text: String { certificates[0].isoTime }
         /// Whether the server's own certificate has expired.
-        package var isOver: Bool { certificates[0].isPast }
+        package var hasExpired: Bool { certificates[0].isPast }
     }
 
     /// Called with a client's address and with the reason why its handshake has failed.
@@ -47,7 +47,7 @@ package final class ServerTLS: Sendable {
     /// new certificate has expired, this throws and nothing changes. Blocks, so do not call it on an event loop.
     package func reload() throws(TLSFileError) {
         let newFiles = try TLSFiles(options)
-        if newFiles.expiry.isOver {
+        if newFiles.expiry.hasExpired {
             throw TLSFileError("the certificate in \(options.certificate) has expired at \(newFiles.expiry.text)")
         }
         files.withLock { $0 = newFiles }

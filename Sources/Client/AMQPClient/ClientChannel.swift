@@ -3,7 +3,7 @@ package import WarrenAMQP
 
 /// A channel of a client connection.
 ///
-/// The `async` methods, `onLoop` and `onBeat` may be called from any thread. Everything else, including setting a
+/// The `async` methods and the `onLoop` methods may be called from any thread. Everything else, including setting a
 /// callback, requires ``eventLoop``. Debug builds assert this; release builds skip the check, because it would run for
 /// every message.
 package final class ClientChannel: @unchecked Sendable {
@@ -106,7 +106,7 @@ package final class ClientChannel: @unchecked Sendable {
 
     /// Runs work on the loop when the uptime reaches the next multiple of `interval`. Publishers with the same interval
     /// then wake up together, so the broker can store their messages with a single disk sync.
-    package func onBeat(of interval: Duration, _ work: @escaping @Sendable (ClientChannel) -> Void) {
+    package func onLoop(atNextMultipleOf interval: Duration, _ work: @escaping @Sendable (ClientChannel) -> Void) {
         let length = UInt64(TimeAmount(interval).nanoseconds)
         let beat = NIODeadline.uptimeNanoseconds((NIODeadline.now().uptimeNanoseconds / length + 1) * length)
         eventLoop.scheduleTask(deadline: beat) { [self] in work(self) }
@@ -173,7 +173,7 @@ package final class ClientChannel: @unchecked Sendable {
     }
 
     /// Requeues every unacknowledged delivery of the channel (AMQP 0-9-1 §1.8.3.13: tag 0 means all).
-    package func giveBackAll() {
+    package func requeueAll() {
         eventLoop.assertInEventLoop()
         wire.send(BasicNack(deliveryTag: 0, multiple: true, requeue: true), on: number)
     }

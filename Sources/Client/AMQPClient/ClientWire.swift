@@ -16,7 +16,7 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
     private var context: ChannelHandlerContext?
     private var serverProperties = FieldTable()
     /// The beginning of a frame whose end has not come yet.
-    private(set) var rest: ByteBuffer?
+    private(set) var partialFrame: ByteBuffer?
     /// Largest frame that is accepted. It is larger than `frameMax`, because RabbitMQ does not split the headers of a
     /// message, and they grow with each dead-lettering.
     private static let maxFrameSize: UInt32 = 16 << 20
@@ -148,8 +148,8 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
         eventLoop.assertInEventLoop()
         if heartbeatSeconds > 0 { heardAt = .now() }
         var bytes = unwrapInboundIn(data)
-        if var buffered = rest {
-            rest = nil
+        if var buffered = partialFrame {
+            partialFrame = nil
             // Discard the bytes already parsed. Reads seldom end at a frame boundary, so the buffer would keep growing.
             buffered.discardReadBytes()
             buffered.writeBuffer(&bytes)
@@ -159,7 +159,7 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
             return end(.protocolViolation("something that is not a frame"))
         }
         bytes.moveReaderIndex(forwardBy: parsedByteCount)
-        if bytes.readableBytes > 0 { rest = bytes }
+        if bytes.readableBytes > 0 { partialFrame = bytes }
     }
 
     /// Handles the complete frames in `received`. Returns how many bytes they take; nil if a frame is malformed.

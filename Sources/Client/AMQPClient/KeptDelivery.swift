@@ -28,7 +28,7 @@ package struct KeptDelivery: Sendable {
     }
 
     /// Passes the delivery to `taker`; its bytes are valid during the call.
-    package func give(to taker: (ClientChannel.Delivery) -> Void) {
+    package func withDelivery(_ taker: (ClientChannel.Delivery) -> Void) {
         address.withUnsafeBytes { address in
             header.withUnsafeBytes { header in
                 body.withUnsafeBytes { body in

@@ -13,7 +13,7 @@ package struct BrokerAddress: Hashable, Sendable {
     /// The host, and the port if the user has named one. Safe to show.
     package let name: String
     /// Whether the user has written the scheme.
-    package let isWhole: Bool
+    package let hasScheme: Bool
     /// Whether plain HTTP was left out of ``urls``, because it would send the password unencrypted over the network.
     package let lacksPlainHTTP: Bool
 }
@@ -27,7 +27,7 @@ extension BrokerAddress {
     private static let managementPortOffset = 10000
 
     /// Whether a word of the command line is meant as an address. Any other word is a subcommand.
-    package static func isMeant(by word: String) -> Bool {
+    package static func looksLikeAddress(_ word: String) -> Bool {
         word.lowercased() == "localhost" || word.contains(where: ".:/@[".contains)
     }
 
@@ -36,7 +36,7 @@ extension BrokerAddress {
         let parts = URLComponents(string: url)
         name = (parts?.encodedHost ?? "") + (parts?.port.map { ":\($0)" } ?? "")
         urls = [url]
-        isWhole = true
+        hasScheme = true
         lacksPlainHTTP = false
     }
 
@@ -69,7 +69,7 @@ extension BrokerAddress {
         let remoteURLs = allowsInsecure ? httpsURLs + httpURLs : httpsURLs
         self.init(
             urls: isLoopback ? httpURLs + httpsURLs.prefix(1) : remoteURLs,
-            name: String(authority), isWhole: false, lacksPlainHTTP: !isLoopback && !allowsInsecure)
+            name: String(authority), hasScheme: false, lacksPlainHTTP: !isLoopback && !allowsInsecure)
     }
 
     /// Throws unless the scheme is missing or is one of HTTP's. For AMQP, the error suggests the management address.
@@ -111,8 +111,8 @@ extension BrokerAddress {
     }
 
     /// Whether the password would cross the network unencrypted, because this is an `http` URL of another machine.
-    package var showsPassword: Bool {
-        guard isWhole, let parts = URLComponents(string: urls[0]) else { return false }
+    package var sendsPasswordUnencrypted: Bool {
+        guard hasScheme, let parts = URLComponents(string: urls[0]) else { return false }
         return parts.scheme?.lowercased() == "http" && !HostName(parts.host ?? "").isLoopback
     }
 

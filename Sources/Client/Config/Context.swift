@@ -37,7 +37,7 @@ package struct Context: Hashable, Sendable {
     /// How often to refresh.
     package var refresh: Duration?
     /// The allowed values of ``patience``, in seconds.
-    package static let patiences = 2.0...300
+    package static let patienceRange = 2.0...300
     /// Seconds for which a consumer may hold a message before that is a problem.
     package var patience: Double?
     /// The names of the queues that are meant to lose messages; `*` stands for any text.

@@ -156,7 +156,7 @@ private struct ContextReader {
             proxies: try proxies(mode: mode),
             tunnelCommand: try command("tunnel_command", example: "[ssh, -N, -L, '15673:localhost:15672', mq.example]")
                 ?? [])
-        if let node = given["tunnel_command"], context.tunnelPorts.awaited.isEmpty {
+        if let node = given["tunnel_command"], context.tunnelPorts.management.isEmpty {
             throw yaml.error(
                 node, path + ".tunnel_command",
                 "with a tunnel, the address must point to the tunnel's local port, such as http://localhost:15673")
@@ -305,7 +305,7 @@ private struct ContextReader {
 
     private func patience() throws(FileError) -> Double? {
         guard let node = given["patience"] else { return nil }
-        guard let seconds = node.float, Context.patiences.contains(seconds) else {
+        guard let seconds = node.float, Context.patienceRange.contains(seconds) else {
             throw yaml.error(node, path + ".patience", "use 2 to 300 seconds")
         }
         return seconds

@@ -31,9 +31,9 @@ struct LocalPort: Hashable, Sendable, CustomStringConvertible {
 extension Context {
     private static let defaultPorts = ["http": 15672, "https": 443, "amqp": 5672, "amqps": 5671]
 
-    /// The local ports of the tunnel: the proxy's port (`ssh -D`), or else the ports in the context's URLs. `awaited`
-    /// has only those that lead to the management API; the tunnel is ready when one of them is open.
-    var tunnelPorts: (awaited: [LocalPort], all: [LocalPort]) {
+    /// The local ports of the tunnel: the proxy's port (`ssh -D`), or else the ports in the context's URLs.
+    /// `management` has only those that lead to the management API; the tunnel is ready when one of them is open.
+    var tunnelPorts: (management: [LocalPort], all: [LocalPort]) {
         guard case .always(let proxy) = proxies else { return (Self.ports(of: urls), Self.ports(of: urls + amqpURLs)) }
         let ports = proxy.host.isLoopback ? [LocalPort(host: proxy.host, number: proxy.port)] : []
         return (ports, ports)

@@ -36,8 +36,8 @@ package final class Tunnel: Sendable {
 
     private let command: UserCommand
 
-    /// The tunnel's local ports. `all` must be free before the command starts, and it must open one of `awaited`.
-    private let ports: (awaited: [LocalPort], all: [LocalPort])
+    /// The tunnel's local ports. `all` must be free before the command starts, and it must open one of `management`.
+    private let ports: (management: [LocalPort], all: [LocalPort])
     private let listener = Mutex<(@Sendable (Event) -> Void)?>(nil)
     /// The last run of the command that opened the port.
     private let currentProcess = Mutex<TunnelProcess?>(nil)
@@ -122,9 +122,9 @@ package final class Tunnel: Sendable {
         }
         let process = TunnelProcess(command)
         let deadline = ContinuousClock.now + Self.startLimit
-        let portNames = ports.awaited.map(\.description).joined(separator: " or ")
+        let portNames = ports.management.map(\.description).joined(separator: " or ")
         while !process.hasEnded {
-            if ports.awaited.contains(where: \.isOpen) {
+            if ports.management.contains(where: \.isOpen) {
                 currentProcess.withLock { $0 = process }
                 return process
             }

@@ -59,11 +59,15 @@ actor ClientDirectory {
 }
 
 extension RemoteEndpoint {
-    func naming(_ consumers: [ConsumerInfo]) async -> [ConsumerInfo] { await naming(consumers, \.channelDetails) }
+    func addingClientNames(to consumers: [ConsumerInfo]) async -> [ConsumerInfo] {
+        await addingClientNames(to: consumers, at: \.channelDetails)
+    }
 
-    func naming(_ channels: [ChannelInfo]) async -> [ChannelInfo] { await naming(channels, \.connectionDetails) }
+    func addingClientNames(to channels: [ChannelInfo]) async -> [ChannelInfo] {
+        await addingClientNames(to: channels, at: \.connectionDetails)
+    }
 
-    func naming<Item>(_ items: [Item], _ details: WritableKeyPath<Item, ChannelDetails?>) async -> [Item] {
+    func addingClientNames<Item>(to items: [Item], at details: WritableKeyPath<Item, ChannelDetails?>) async -> [Item] {
         // The `connection_details` of a channel or of a stream's client have the connection's name in `name`.
         func connection(_ item: Item) -> String? { item[keyPath: details].flatMap { $0.connectionName ?? $0.name } }
         let names = await names(for: items.compactMap(connection))

@@ -199,7 +199,7 @@ extension QueuePageRequest {
     /// The request with its name filter adapted to non-ASCII letters. RabbitMQ compares bytes and ignores the case of
     /// ASCII letters only (`rabbit_mgmt_util:match_value`), unless the filter is a regular expression that begins with
     /// `(*UTF)`.
-    var readingLetters: QueuePageRequest {
+    var withUnicodeFilter: QueuePageRequest {
         let isASCII = nameFilter.utf8.allSatisfy { $0 < 0x80 }
         if isASCII { return self }
         var request = self

@@ -15,7 +15,8 @@ extension RemoteEndpoint: QueueCounting {
         /// The settings of a vhost's queues, without counts. Used while the broker's statistics are disabled.
         var settings: (queues: [QueueID: QueueInfo], vhost: String?, at: ContinuousClock.Instant)?
         /// The queues of a vhost that are on nodes without metrics. `beside` lists the nodes whose metrics were read.
-        var others: (entries: [QueueCounts.Entry], vhost: String?, beside: [String], at: ContinuousClock.Instant)?
+        var queuesOnNodesWithoutMetrics:
+            (entries: [QueueCounts.Entry], vhost: String?, beside: [String], at: ContinuousClock.Instant)?
     }
 
     /// How long the list of vhosts is cached, and so how long queues stay visible after a permission is revoked.
@@ -82,7 +83,8 @@ extension RemoteEndpoint: QueueCounting {
     private func listCounts(vhost: String?, exceptOn answeringNodes: [String]) async throws(EndpointError)
         -> [QueueCounts.Entry]
     {
-        if let cache = recent.withLock({ $0.others }), cache.vhost.exact == vhost.exact, cache.beside == answeringNodes,
+        if let cache = recent.withLock({ $0.queuesOnNodesWithoutMetrics }), cache.vhost.exact == vhost.exact,
+            cache.beside == answeringNodes,
             .now - cache.at < QueueCounts.missingNodesInterval
         {
             return cache.entries
@@ -90,7 +92,7 @@ extension RemoteEndpoint: QueueCounting {
         let entries = try await listCounts(vhost: vhost).filter { entry in
             !answeringNodes.contains { $0 == entry.node }
         }
-        recent.withLock { $0.others = (entries, vhost, answeringNodes, .now) }
+        recent.withLock { $0.queuesOnNodesWithoutMetrics = (entries, vhost, answeringNodes, .now) }
         return entries
     }
 

@@ -183,7 +183,7 @@ extension RemoteEndpoint: Configuring {
                     method: method, path: path, resource: resource, tagNeeded: tag, body: try HTTPTransport.encode(body)
                 ))
         } catch .refused(let resource, let reason) {
-            throw .refused(resource, reason: Self.withoutPasswords(reason).withoutEscapes)
+            throw .refused(resource, reason: Self.withoutPasswords(reason).unescapingHTML)
         } catch .server(let status, let reason) {
             throw .server(status: status, reason: Self.withoutPasswords(reason))
         }

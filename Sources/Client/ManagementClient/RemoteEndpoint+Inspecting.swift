@@ -40,9 +40,9 @@ extension RemoteEndpoint {
     package func channels(_ request: ListRequest) async throws(EndpointError) -> Page<ChannelInfo> {
         var page: Page<ChannelInfo> = try await list(
             "/api/channels", request, what: "the list of channels", name: \.name, vhost: \.vhost, tag: "monitoring")
-        let correctedChannels = page.items.map(withDrops)
+        let correctedChannels = page.items.map(countingReturnsAsDrops)
         // The broker reports only the connection of a channel, so look up the name of its client.
-        page.items = await naming(correctedChannels)
+        page.items = await addingClientNames(to: correctedChannels)
         return page
     }
 
@@ -50,8 +50,8 @@ extension RemoteEndpoint {
     package func channel(name: String) async throws(EndpointError) -> ChannelInfo {
         let path = "/api/channels/\(name.percentEncoded)"
         let channel: ChannelInfo = try await get(path, "channel '\(name)'", tag: "monitoring")
-        let correctedChannel = withDrops(channel)
-        return await naming([correctedChannel])[0]
+        let correctedChannel = countingReturnsAsDrops(channel)
+        return await addingClientNames(to: [correctedChannel])[0]
     }
 
     /// The consumers of a vhost, or of all that the user may see.
@@ -60,7 +60,7 @@ extension RemoteEndpoint {
         let consumers: [ConsumerInfo] = try await getList(
             "/api/consumers\(scope)", "the list of consumers", tag: "management"
         ).items
-        return await naming(try await correctingActiveConsumers(consumers))
+        return await addingClientNames(to: try await correctingActiveConsumers(consumers))
     }
 
     /// The maximum number of queues that are requested to find their single active consumer.

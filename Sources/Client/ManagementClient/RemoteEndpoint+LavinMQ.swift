@@ -21,7 +21,7 @@ extension RemoteEndpoint {
     }
 
     /// The channel with its unroutable messages counted as in ``countReturnsAsDrops(in:)``.
-    func withDrops(_ channel: ChannelInfo) -> ChannelInfo {
+    func countingReturnsAsDrops(_ channel: ChannelInfo) -> ChannelInfo {
         guard var stats = channel.messageStats else { return channel }
         countReturnsAsDrops(in: &stats)
         var channel = channel

@@ -29,7 +29,7 @@ extension RemoteEndpoint: NodeAsking {
 
     /// - Throws: `forbidden` without the tag monitoring.
     package func members(of queue: QueueID) async throws(EndpointError) -> [ReplicaStatus] {
-        let broker = known.withLock { $0 } ?? links.identity.withLock { $0 }
+        let broker = cachedCapabilities.withLock { $0 } ?? links.identity.withLock { $0 }
         return try await ask(
             Self.path("queues/quorum", queue) + "/status", Self.title("queue", queue),
             over: broker?.isAtLeast(4, 3) == true ? links.status : links.slowStatus)
@@ -142,7 +142,7 @@ final class NodeLinks: Sendable {
 
     /// Adds the nodes of an overview. Nodes are never removed, because one that is down has no listeners in the
     /// overview.
-    func learn(_ overview: Overview) {
+    func addNeighbours(from overview: Overview) {
         let url = ownLink.url
         let scheme = url.isEncrypted ? "https" : "http"
         let listeners = overview.listeners.filter { $0.protocol == scheme }

@@ -54,7 +54,7 @@ extension RemoteEndpoint {
                     doing: "setting", tagNeeded: "policymaker", body: try HTTPTransport.encode(SetPolicyBody(policy))))
         } catch .refused(let resource, let reason) {
             // RabbitMQ escapes HTML characters in this reply (`escape_html_tags`).
-            throw .refused(resource, reason: reason.withoutEscapes)
+            throw .refused(resource, reason: reason.unescapingHTML)
         }
     }
 
@@ -89,7 +89,7 @@ struct SetPolicyBody: Encodable {
 }
 
 extension String {
-    var withoutEscapes: String {
+    var unescapingHTML: String {
         split(separator: "&lt;", omittingEmptySubsequences: false).joined(separator: "<")
             .split(separator: "&gt;", omittingEmptySubsequences: false).joined(separator: ">")
             .split(separator: "&amp;", omittingEmptySubsequences: false).joined(separator: "&")

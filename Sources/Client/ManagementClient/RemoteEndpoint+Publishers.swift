@@ -3,7 +3,7 @@ package import WarrenManagementModel
 extension RemoteEndpoint: PublisherListing {
     package func publishers(to exchange: ObjectID) async throws(EndpointError) -> [ChannelDetails] {
         let answer: ExchangeTraffic = try await get(Self.path("exchanges", exchange), "the exchange", tag: "management")
-        return await naming(answer.incoming ?? [], \.channelDetails).compactMap(\.channelDetails)
+        return await addingClientNames(to: answer.incoming ?? [], at: \.channelDetails).compactMap(\.channelDetails)
     }
 }
 

@@ -13,7 +13,7 @@ extension RemoteEndpoint {
         guard request.withStatistics, capabilities.listsWithoutStatistics else {
             return try await queues(request, capabilities)
         }
-        return try await reading(.queues) { withStatistics throws(EndpointError) in
+        return try await readWithFallback(.queues) { withStatistics throws(EndpointError) in
             if withStatistics, !areStatisticsOff { return try await queues(request, capabilities) }
             var totalsRequest = request
             totalsRequest.withStatistics = false
@@ -48,7 +48,7 @@ extension RemoteEndpoint {
     ) async throws(EndpointError) -> Page<QueueInfo> {
         var request = request
         if !capabilities.listsWithoutStatistics { request.withStatistics = true }
-        if capabilities.product == .rabbitMQ { request = request.readingLetters }
+        if capabilities.product == .rabbitMQ { request = request.withUnicodeFilter }
         if capabilities.product == .warren, request.usesRegex {
             // Warren's API matches regular expressions against bytes, not characters, so fetch the whole list and
             // filter it here.

@@ -11,8 +11,10 @@ extension RemoteEndpoint: StreamInspecting {
             let publishers: [ObjectID: [StreamPublisher]] = try await clients("publishers", scope, \.queue)
         else { return streams }
         for index in streams.indices {
-            streams[index].readers = await naming(readers[streams[index].queue.id] ?? [], \.connection)
-            streams[index].publishers = await naming(publishers[streams[index].queue.id] ?? [], \.connection)
+            streams[index].readers = await addingClientNames(
+                to: readers[streams[index].queue.id] ?? [], at: \.connection)
+            streams[index].publishers = await addingClientNames(
+                to: publishers[streams[index].queue.id] ?? [], at: \.connection)
         }
         return streams
     }

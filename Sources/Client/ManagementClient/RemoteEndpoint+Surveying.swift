@@ -14,7 +14,7 @@ extension RemoteEndpoint: Surveying {
         let answer: QueueWithSamples = try await get(
             Self.path("queues", id) + Self.query("lengths", "msg_rates"), Self.title("queue", id), tag: "management")
         var queue = answer.queue
-        if let consumers = queue.consumerDetails { queue.consumerDetails = await naming(consumers) }
+        if let consumers = queue.consumerDetails { queue.consumerDetails = await addingClientNames(to: consumers) }
         return (queue, answer.samples.counters)
     }
 

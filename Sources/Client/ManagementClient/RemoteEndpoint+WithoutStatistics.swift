@@ -31,7 +31,7 @@ extension RemoteEndpoint {
     static func query(withStatistics: Bool) -> String { withStatistics ? "" : "?disable_stats=true" }
 
     /// Reads something with its statistics, or without them while the broker answers those with status 500.
-    func reading<Value>(
+    func readWithFallback<Value>(
         _ statistics: Statistics, _ read: (_ withStatistics: Bool) async throws(EndpointError) -> Value
     ) async throws(EndpointError) -> Value {
         if let failedAt = failedStatistics.withLock({ $0[statistics] }), .now - failedAt < Self.statisticsRetry {

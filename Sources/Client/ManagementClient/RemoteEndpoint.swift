@@ -25,7 +25,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
     let scraper: MetricsScraper
     let links: NodeLinks
     let recent = Mutex(Recent())
-    let known = Mutex<EndpointCapabilities?>(nil)
+    let cachedCapabilities = Mutex<EndpointCapabilities?>(nil)
     /// The versions of the nodes that were running when the nodes were last listed.
     private let releases = Mutex<Set<String>?>(nil)
     private let replies = ReplyCache()
@@ -77,10 +77,10 @@ package final class RemoteEndpoint: Inspecting, Administering {
     ///
     /// - Throws: `noManagement` if the server is not a management API, `unauthorized` if it rejects the login.
     package func capabilities() async throws(EndpointError) -> EndpointCapabilities {
-        if let capabilities = known.withLock({ $0 }) { return capabilities }
+        if let capabilities = cachedCapabilities.withLock({ $0 }) { return capabilities }
         var capabilities = try await probe(EndpointCapabilities(remote: try await firstOverview()))
         capabilities.user = try await user()
-        known.withLock { $0 = capabilities }
+        cachedCapabilities.withLock { $0 = capabilities }
         return capabilities
     }
 
@@ -117,13 +117,13 @@ package final class RemoteEndpoint: Inspecting, Administering {
 
     /// `GET /api/overview`. If the broker's statistics are failing, the overview comes without them.
     package func overview() async throws(EndpointError) -> Overview {
-        var overview: Overview = try await reading(.overview) { withStatistics throws(EndpointError) in
+        var overview: Overview = try await readWithFallback(.overview) { withStatistics throws(EndpointError) in
             try await get(
                 "/api/overview" + Self.query(withStatistics: withStatistics), "the overview", tag: "management")
         }
         recent.withLock { $0.overview = overview }
         if areFailing(.queues) { overview.statisticsDisabled = true }
-        links.learn(overview)
+        links.addNeighbours(from: overview)
         countReturnsAsDrops(in: &overview.messageStats)
         return overview
     }
@@ -132,11 +132,11 @@ package final class RemoteEndpoint: Inspecting, Administering {
     /// that endpoint.
     package static func firstOverview(
         of endpoints: [RemoteEndpoint]
-    ) async throws(EndpointError) -> (place: Int, overview: Overview) {
+    ) async throws(EndpointError) -> (index: Int, overview: Overview) {
         var failure = EndpointError.unreachable("the broker", reason: "no address is known")
-        for (place, endpoint) in endpoints.enumerated() {
+        for (index, endpoint) in endpoints.enumerated() {
             do throws(EndpointError) {
-                return (place, try await endpoint.overview())
+                return (index, try await endpoint.overview())
             } catch .timedOut(let address, _) {
                 // Callers take `timedOut` to mean that a change may have been made. This request only reads, so report
                 // it as `unreachable`.
@@ -150,7 +150,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
 
     /// - Throws: `forbidden` without the tag monitoring.
     package func nodes() async throws(EndpointError) -> [NodeInfo] {
-        var nodes: [NodeInfo] = try await reading(.nodes) { withStatistics throws(EndpointError) in
+        var nodes: [NodeInfo] = try await readWithFallback(.nodes) { withStatistics throws(EndpointError) in
             try await get(
                 "/api/nodes" + Self.query(withStatistics: withStatistics), "the list of nodes", tag: "monitoring")
         }
@@ -164,7 +164,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
         let versions = Set(nodes.compactMap(\.version))
         guard !versions.isEmpty else { return }
         let previousVersions = releases.withLock { exchange(&$0, with: versions) }
-        if let previousVersions, previousVersions != versions { known.withLock { $0 = nil } }
+        if let previousVersions, previousVersions != versions { cachedCapabilities.withLock { $0 = nil } }
     }
 
     /// - Throws: `notFound` if the queue does not exist.
@@ -174,7 +174,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
         var queue: QueueInfo = try await get(path, Self.title("queue", id), tag: "management")
         addNode(to: &queue)
         if areStatisticsOff || areStatisticsFailing { try await addCounts(to: &queue, title: Self.title("queue", id)) }
-        if let consumers = queue.consumerDetails { queue.consumerDetails = await naming(consumers) }
+        if let consumers = queue.consumerDetails { queue.consumerDetails = await addingClientNames(to: consumers) }
         return queue
     }
 
@@ -253,7 +253,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
             return reply
         } catch {
             // The broker or the login may have changed by the next request, so discard the cached capabilities.
-            if error.isUnanswered || error == .unauthorized(address) { known.withLock { $0 = nil } }
+            if error.isUnanswered || error == .unauthorized(address) { cachedCapabilities.withLock { $0 = nil } }
             throw error
         }
     }

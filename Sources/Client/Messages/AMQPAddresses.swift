@@ -8,7 +8,7 @@ package struct AMQPAddresses: Sendable {
     package typealias Management = (endpoint: RemoteEndpoint, url: EndpointURL, credentials: Credentials)
 
     /// The addresses from `--amqp` or the context. If there are none, the broker is asked for its listeners.
-    package let named: [AMQPURI]
+    package let configured: [AMQPURI]
     private let places: [Management]
     /// Whether a password may go unencrypted to another machine.
     private let allowsInsecure: Bool
@@ -27,7 +27,7 @@ package struct AMQPAddresses: Sendable {
         self.proxies = proxies
         guard let (endpoint, url, login) = places.first else { throw ConfigurationError.notAnAddress }
         let hooks = ConnectionHooks(obstacle: endpoint.obstacle)
-        named = try AMQPURI.read(
+        configured = try AMQPURI.read(
             texts, user: login.user, password: login.password, allowsInsecure: allowsInsecure, proxies: proxies,
             management: url
         ).map { address in
@@ -38,19 +38,20 @@ package struct AMQPAddresses: Sendable {
     }
 
     /// The AMQP addresses that the user gave, or else the listener of the first management endpoint that answers.
-    /// - Throws: `noUsableListener` if the broker reports no listener that may be used, or the error of the management API.
+    /// - Throws: `noUsableListener` if the broker reports no listener that may be used, or the error of the management
+    ///   API.
     package func find() async throws(EndpointError) -> [AMQPURI] {
         let usesToken = places.first?.credentials.token != nil
-        guard named.isEmpty || usesToken else { return named }
+        guard configured.isEmpty || usesToken else { return configured }
         let (index, overview) = try await RemoteEndpoint.firstOverview(of: places.map(\.endpoint))
-        let addresses = named.isEmpty ? [try address(at: places[index], in: overview)] : named
+        let addresses = configured.isEmpty ? [try address(at: places[index], in: overview)] : configured
         return try await withToken(addresses, at: index)
     }
 
     /// The AMQP addresses that the user gave, or else the listener and node name of every management endpoint that
     /// answers.
     package func findAll() async throws(EndpointError) -> [(node: String?, address: AMQPURI)] {
-        guard named.isEmpty else { return try await find().map { (nil, $0) } }
+        guard configured.isEmpty else { return try await find().map { (nil, $0) } }
         var listeners: [(node: String?, address: AMQPURI)] = []
         for (index, place) in places.enumerated() {
             let hasAlternative = !listeners.isEmpty || index < places.count - 1
@@ -86,7 +87,7 @@ package struct AMQPAddresses: Sendable {
 
     /// Describes, for a dialog, the AMQP addresses that go with this management endpoint; nil if none is known.
     package func describe(at endpoint: String, _ overview: Overview?) -> String? {
-        guard named.isEmpty else { return named.map(\.description).joined(separator: " or ") }
+        guard configured.isEmpty else { return configured.map(\.description).joined(separator: " or ") }
         guard let overview, let place = places.first(where: { $0.endpoint.address == endpoint }) else { return nil }
         return try? address(at: place, in: overview).description
     }

@@ -84,10 +84,10 @@ final class FileSource: MoveSource, @unchecked Sendable {
         // messages.
         if let problem = saveProgress() { return run.end(because: problem) }
         for _ in 0..<Self.linesPerTurn {
-            guard run.takesMore, !isExhausted else { return }
-            do throws(MessageFileError) { try next()?.give(to: run.receive) } catch { damage = error.description }
+            guard run.acceptsMoreMessages, !isExhausted else { return }
+            do throws(MessageFileError) { try next()?.withDelivery(run.receive) } catch { damage = error.description }
         }
-        run.soon(run.goOn)
+        run.executeOnLoop(run.advance)
     }
 
     /// Writes `nextLine` to the progress note. Returns an error text on failure, and nil on success.
@@ -146,11 +146,11 @@ final class FileSource: MoveSource, @unchecked Sendable {
             return
         }
         restored.insert(Int(tag))
-        passOver(tag)
+        skip(tag)
         linesConfirmedAhead = unsettledLines.isEmpty ? [] : linesConfirmedAhead.drop { $0 < nextLine } + [Int(tag)]
     }
 
-    func passOver(_ tag: UInt64) {
+    func skip(_ tag: UInt64) {
         loop.preconditionInEventLoop()
         if unsettledLines.last == Int(tag) {
             unsettledLines.removeLast()

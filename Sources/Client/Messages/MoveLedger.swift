@@ -90,7 +90,7 @@ struct MoveLedger {
 
     /// The broker returned a message because it is unroutable. Its confirm follows. Returns false if no published
     /// message has this fingerprint.
-    mutating func comeBack(fingerprint: Int) -> Bool {
+    mutating func recordReturn(fingerprint: Int) -> Bool {
         guard let position = published.firstIndex(where: { $0.isWaiting && $0.fingerprint == fingerprint }) else {
             return false
         }
@@ -99,13 +99,13 @@ struct MoveLedger {
     }
 
     /// Marks all unconfirmed messages as unsure. They stay in their source queue even if a confirm arrives later.
-    mutating func doubtUnanswered() {
+    mutating func markUnconfirmedAsUnsure() {
         for position in published.indices where published[position].isWaiting { markAsStaying(position, .unsure) }
     }
 
     /// The target confirmed or refused the message with this number, or with `multiple` all up to it. Returns the
     /// acknowledgements to send.
-    mutating func answer(_ sequence: UInt64, multiple: Bool, isConfirm: Bool) -> [Acknowledgement] {
+    mutating func recordConfirm(_ sequence: UInt64, multiple: Bool, isAck: Bool) -> [Acknowledgement] {
         guard sequence >= firstSequence, sequence - firstSequence < UInt64(published.count) else { return [] }
         let lastOffset = Int(sequence - firstSequence)
         let firstOffset = multiple ? 0 : lastOffset
@@ -114,7 +114,7 @@ struct MoveLedger {
             guard !published[position].isAnswered else { continue }
             published[position].isAnswered = true
             unanswered -= 1
-            if !isConfirm, published[position].state == .taken {
+            if !isAck, published[position].state == .taken {
                 markAsStaying(position, .refused)
                 isRefused = true
             }

@@ -37,7 +37,7 @@ extension MoveRun {
             // Do not consume more messages than the target has room for. The surplus would be requeued, which may
             // change its order and count towards a delivery limit.
             if let limit = roomLimit(for: order, of: plan, in: broker?.room) {
-                broker?.cutShort = limit.reason
+                broker?.reasonForReducedCount = limit.reason
                 order.count = limit.count
             }
         }
@@ -75,7 +75,7 @@ extension MoveRun {
         let channel = try await end.connection.openChannel()
         let meter = QueueMeter(channel: try await end.connection.openChannel(), endpoint: end.endpoint)
         var room = TargetRoom(
-            source: plan.isAway || plan.order.isRestore ? nil : plan.order.from.name,
+            source: plan.hasTargetElsewhere || plan.order.isRestore ? nil : plan.order.from.name,
             fillsIdleQueues: plan.refillsQueue)
         if let queue = plan.targetQueue {
             try await channel.call(QueueDeclare(queue: queue.queue.name, passive: true))

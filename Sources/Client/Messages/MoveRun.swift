@@ -8,8 +8,9 @@ internal import WarrenTopology
 
 /// One move from a source to a target. A message is acknowledged at the source only after the target has confirmed it.
 ///
-/// All mutable state is confined to one event loop, which is also the loop of the connections. ``run()``, ``soon(_:)``
-/// and ``wait(until:)`` may be called from any thread. Every other entry point checks that it runs on the loop.
+/// All mutable state is confined to one event loop, which is also the loop of the connections. ``run()``,
+/// ``executeOnLoop(_:)`` and ``wait(until:)`` may be called from any thread. Every other entry point checks that it
+/// runs on the loop.
 final class MoveRun: @unchecked Sendable {
     /// How long to wait for the target's next confirm, unless the broker has blocked the connection.
     private static let patience: TimeAmount = .seconds(30)
@@ -34,7 +35,7 @@ final class MoveRun: @unchecked Sendable {
         let meter: QueueMeter
         let probe: PermissionProbe
         /// Why fewer messages are moved than the user asked for; nil if the count was not reduced.
-        var cutShort: String?
+        var reasonForReducedCount: String?
     }
 
     struct Progress {
@@ -114,7 +115,7 @@ final class MoveRun: @unchecked Sendable {
         await withTaskCancellationHandler {
             await move()
         } onCancel: {
-            soon { [self] in
+            executeOnLoop { [self] in
                 isStopped = true
                 resumeWaiterIfDone()
             }
@@ -148,7 +149,7 @@ final class MoveRun: @unchecked Sendable {
         if await hasRequiredPermission() { try await source.begin(for: self) }
         await onLoop { [self] in
             hasBegun = true
-            goOn()
+            advance()
         }
         await wait { [self] in hasEnough }
     }
@@ -196,9 +197,9 @@ final class MoveRun: @unchecked Sendable {
         Task { [self, permissions] in
             do throws(ClientError) {
                 let missing = try await probe.missing(among: permissions)
-                soon { [self] in record(missing, among: permissions) }
+                executeOnLoop { [self] in record(missing, among: permissions) }
             } catch {
-                soon { [self] in fail(error) }
+                executeOnLoop { [self] in fail(error) }
             }
         }
     }
@@ -209,7 +210,7 @@ final class MoveRun: @unchecked Sendable {
         isCheckingPermissions = false
         heardAt = .now()
         if let required = router.plan.requiredPermission, missing.contains(required) { end(because: required.refusal) }
-        goOn()
+        advance()
     }
 
     /// Whether to keep reading from the source. Postponed deliveries pause the reading, except for a limited read-ahead
@@ -222,7 +223,7 @@ final class MoveRun: @unchecked Sendable {
     // MARK: For the source and the target
 
     /// Whether the source should give another message now.
-    var takesMore: Bool {
+    var acceptsMoreMessages: Bool {
         loop.preconditionInEventLoop()
         return hasBegun && wantsMore && !isWindowFull && shouldKeepReading && target.isWritable
     }
@@ -249,41 +250,41 @@ final class MoveRun: @unchecked Sendable {
     }
 
     /// The target has confirmed or refused a message; with `multiple`, all up to it.
-    func answer(_ number: UInt64, multiple: Bool, isConfirm: Bool) {
+    func handleConfirm(_ number: UInt64, multiple: Bool, isAck: Bool) {
         loop.preconditionInEventLoop()
-        guard safety.guardsTarget else { return applyAnswer(number, multiple: multiple, isConfirm: isConfirm) }
+        guard safety.mustFlushBeforeAcknowledging else { return applyAnswer(number, multiple: multiple, isAck: isAck) }
         // If the target could drop a message, acknowledge it at the source only once its safety copy is on disk.
         safety.flush { [self] failure in
-            soon { [self] in
+            executeOnLoop { [self] in
                 if let failure {
-                    ledger.doubtUnanswered()
+                    ledger.markUnconfirmedAsUnsure()
                     end(because: failure.description)
                 }
-                applyAnswer(number, multiple: multiple, isConfirm: isConfirm)
-                goOn()
+                applyAnswer(number, multiple: multiple, isAck: isAck)
+                advance()
             }
         }
     }
 
-    private func applyAnswer(_ number: UInt64, multiple: Bool, isConfirm: Bool) {
+    private func applyAnswer(_ number: UInt64, multiple: Bool, isAck: Bool) {
         guard !isFinished else { return }
         heardAt = .now()
-        acknowledge(ledger.answer(number, multiple: multiple, isConfirm: isConfirm))
+        acknowledge(ledger.recordConfirm(number, multiple: multiple, isAck: isAck))
         if ledger.isRefused { end(because: "the target rejects messages; it may be full") }
     }
 
     /// The broker has returned a message.
-    func comeBack(_ message: ClientMessage) {
+    func handleReturn(_ message: ClientMessage) {
         loop.preconditionInEventLoop()
         // Skip the content header's class ID, weight and body size (12 bytes) to get the properties.
         let properties = UnsafeRawBufferPointer(rebasing: message.header.dropFirst(12))
         if let fingerprint = fingerprint(message.published.routingKey, properties, message.body),
-            ledger.comeBack(fingerprint: fingerprint)
+            ledger.recordReturn(fingerprint: fingerprint)
         {
             return
         }
         // The returned message cannot be identified, so it may be any of the unconfirmed ones.
-        ledger.doubtUnanswered()
+        ledger.markUnconfirmedAsUnsure()
         switch order.target {
         // LavinMQ also returns a message that a full queue refuses.
         case .queue(let name): end(because: "the queue '\(name)' is gone or full, or its bindings have changed")
@@ -293,14 +294,14 @@ final class MoveRun: @unchecked Sendable {
     }
 
     /// Handles the postponed deliveries that no longer have to wait, and asks the source for more.
-    @Sendable func goOn() {
+    @Sendable func advance() {
         loop.preconditionInEventLoop()
         guard !isFinished else { return }
         while !isWindowFull, shortage == nil, !isCheckingPermissions, let (next, message) = postponed.first {
-            next.give { if handle($0, message) { postponed.removeFirst() } }
+            next.withDelivery { if handle($0, message) { postponed.removeFirst() } }
         }
         source.supply(self)
-        safety.flushIfNeeded { [self] failure in soon { [self] in end(because: failure.description) } }
+        safety.flushIfNeeded { [self] failure in executeOnLoop { [self] in end(because: failure.description) } }
         // A queue that was just found full is measured again at the next tick.
         if shortage?.reason == nil { measureTarget() }
         pauseOrResumeSource()
@@ -321,12 +322,12 @@ final class MoveRun: @unchecked Sendable {
     }
 
     /// Runs work on the loop, after the loop's current task.
-    func soon(_ work: @escaping @Sendable () -> Void) { loop.execute(work) }
+    func executeOnLoop(_ work: @escaping @Sendable () -> Void) { loop.execute(work) }
 
     /// Returns once `isOver` is true. It is checked after each event, and a few times a second.
     func wait(until isOver: @escaping @Sendable () -> Bool) async {
         await withCheckedContinuation { continuation in
-            soon { [self] in
+            executeOnLoop { [self] in
                 waiter = (isOver, continuation)
                 resumeWaiterIfDone()
             }
@@ -364,7 +365,7 @@ final class MoveRun: @unchecked Sendable {
                 hold(delivery, message, nil)
             } else if let reason = try passOn(delivery, message) {
                 hold(delivery, message, reason)
-                source.passOver(delivery.tag)
+                source.skip(delivery.tag)
             }
         } catch {
             hold(delivery, message, .unroutable)
@@ -389,7 +390,7 @@ final class MoveRun: @unchecked Sendable {
     /// Why the target is full, if no consumer can make room or the consumers have taken too long; otherwise nil.
     private func reasonToStopWaiting(for shortage: TargetRoom.Shortage) -> String? {
         guard let reason = shortage.reason else { return nil }
-        let isHopeless = !shortage.mayPass || NIODeadline.now() - heardAt > Self.roomPatience
+        let isHopeless = !shortage.hasConsumers || NIODeadline.now() - heardAt > Self.roomPatience
         return isHopeless ? reason : nil
     }
 
@@ -408,14 +409,14 @@ final class MoveRun: @unchecked Sendable {
         Task { [self, meter = publishing.meter] in
             do throws(EndpointError) {
                 let length = try await meter.measure(request)
-                soon { [self] in
+                executeOnLoop { [self] in
                     self.publishing?.room.record(length, for: request)
                     isMeasuring = false
                     shortage = nil
-                    goOn()
+                    advance()
                 }
             } catch {
-                soon { [self] in if wantsMore { end(because: error.reason) } }
+                executeOnLoop { [self] in if wantsMore { end(because: error.reason) } }
             }
         }
     }
@@ -511,20 +512,20 @@ final class MoveRun: @unchecked Sendable {
     private func acknowledge(_ acknowledgements: [MoveLedger.Acknowledgement]) {
         for acknowledgement in acknowledgements {
             source.acknowledge(acknowledgement.tag, multiple: acknowledgement.multiple)
-            safety.markLeft(acknowledgement.tag, multiple: acknowledgement.multiple)
+            safety.markAcknowledged(acknowledgement.tag, multiple: acknowledgement.multiple)
         }
     }
 
     /// Reads the queue only while the target keeps up.
     private func pauseOrResumeSource() {
         let keepsUp = target.isWritable && shouldKeepReading
-        source.steer(isReading: !isTaking || keepsUp)
+        source.setReading(!isTaking || keepsUp)
     }
 
     private func stopTaking() {
         isTaking = false
         ledger.holdAcknowledgements()
-        while let (next, message) = postponed.popFirst() { next.give { hold($0, message, nil) } }
+        while let (next, message) = postponed.popFirst() { next.withDelivery { hold($0, message, nil) } }
         pauseOrResumeSource()
         heardAt = .now()
     }
@@ -533,8 +534,8 @@ final class MoveRun: @unchecked Sendable {
         isFinished = true
         ledger.abandon()
         var tally = ledger.tally
-        let cutShort = tally.seen >= order.count ? publishing?.cutShort : nil
-        tally.problem = problem ?? failure.map { "\($0)" } ?? cutShort
+        let reasonForReducedCount = tally.seen >= order.count ? publishing?.reasonForReducedCount : nil
+        tally.problem = problem ?? failure.map { "\($0)" } ?? reasonForReducedCount
         if tally.moved == destinations.values.reduce(0, +) { tally.destinations = destinations }
         caveats.sharedTargets = publishing?.room.sharedQueues ?? []
         if tally.moved > 0 { tally.caveats = caveats }
@@ -587,7 +588,7 @@ final class MoveRun: @unchecked Sendable {
     }
 
     private func onLoop<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
-        await withCheckedContinuation { continuation in soon { continuation.resume(returning: work()) } }
+        await withCheckedContinuation { continuation in executeOnLoop { continuation.resume(returning: work()) } }
     }
 
     private func tick() {

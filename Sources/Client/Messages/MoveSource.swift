@@ -18,7 +18,7 @@ protocol MoveSource: AnyObject, Sendable {
     /// Passes messages to ``MoveRun/receive(_:)`` while the run takes more.
     func supply(_ run: MoveRun)
     /// Pauses or resumes a source that delivers messages without being asked.
-    func steer(isReading: Bool)
+    func setReading(_ isReading: Bool)
     /// Called a few times a second.
     func tick(_ run: MoveRun)
     /// Stops the deliveries, and returns once no more can arrive.
@@ -26,7 +26,7 @@ protocol MoveSource: AnyObject, Sendable {
     /// Called when the target has confirmed a message; with `multiple`, also all earlier ones.
     func acknowledge(_ tag: UInt64, multiple: Bool)
     /// Called for a message that is not moved, and that a retry would not move either.
-    func passOver(_ tag: UInt64)
+    func skip(_ tag: UInt64)
     /// Requeues the `held` messages that were not moved, and returns once the broker has processed all
     /// acknowledgements.
     func end(puttingBack held: Int, _ safety: SafetyCopy) async throws(ClientError)
@@ -38,10 +38,10 @@ extension MoveSource {
     var allowance: Int? { nil }
     var readyAtStart: Int? { nil }
     func begin(for run: MoveRun) async throws(ClientError) {}
-    func steer(isReading: Bool) {}
+    func setReading(_ isReading: Bool) {}
     func tick(_ run: MoveRun) {}
     func stop(for run: MoveRun) async throws(ClientError) {}
-    func passOver(_ tag: UInt64) {}
+    func skip(_ tag: UInt64) {}
     func end(puttingBack held: Int, _ safety: SafetyCopy) async throws(ClientError) {}
 }
 
@@ -102,7 +102,7 @@ final class QueueSource: MoveSource {
                 if usesGet { state.value.gets.open -= 1 }
                 run.receive(delivery)
             }
-            channel.onBatchEnd = run.goOn
+            channel.onBatchEnd = run.advance
             channel.onCancel = { _ in run.end(because: "its queue was deleted") }
             channel.onEnd = run.fail
         }
@@ -113,7 +113,7 @@ final class QueueSource: MoveSource {
 
     /// In `basic.get` mode, requests more messages, but no more than a consumer's prefetch count would allow.
     func supply(_ run: MoveRun) {
-        while usesGet, run.takesMore, canSendGet(for: run) {
+        while usesGet, run.acceptsMoreMessages, canSendGet(for: run) {
             state.value.gets.sent += 1
             state.value.gets.open += 1
             channel.ask(BasicGet(queue: order.from.name)) { [self] reply in
@@ -137,12 +137,14 @@ final class QueueSource: MoveSource {
         return order.prefetch + (order.keeps ? 0 : run.progress.taken)
     }
 
-    func steer(isReading: Bool) { channel.isReading = isReading }
+    func setReading(_ isReading: Bool) { channel.isReading = isReading }
 
     /// If the queue has delivered nothing for a while, asks whether messages are left.
     func tick(_ run: MoveRun) {
         let silence = NIODeadline.now() - run.progress.heardAt
-        guard run.takesMore, !usesGet, !state.value.isAsking, run.progress.unanswered == 0, silence > Self.quiet else {
+        guard run.acceptsMoreMessages, !usesGet, !state.value.isAsking, run.progress.unanswered == 0,
+            silence > Self.quiet
+        else {
             return
         }
         state.value.isAsking = true
@@ -154,7 +156,7 @@ final class QueueSource: MoveSource {
     /// Decides from the queue's length whether a silent queue is exhausted, or whether the move must give up.
     private func handleLength(_ reply: Result<Method, ClientError>, after silence: TimeAmount, for run: MoveRun) {
         state.value.isAsking = false
-        guard run.takesMore, case .success(.queueDeclareOK(let queue)) = reply else { return }
+        guard run.acceptsMoreMessages, case .success(.queueDeclareOK(let queue)) = reply else { return }
         if queue.messageCount == 0 {
             // The reply may overtake deliveries, so the queue must be empty twice with no delivery in between.
             let heardAt = run.progress.heardAt
@@ -164,7 +166,7 @@ final class QueueSource: MoveSource {
         } else if let reason = reasonToEnd(after: silence, queue, run.progress.tally) {
             run.end(because: reason)
         }
-        run.goOn()
+        run.advance()
     }
 
     /// Why to give up on a queue that has messages but does not deliver them; nil if it is still worth waiting.
@@ -191,7 +193,7 @@ final class QueueSource: MoveSource {
     func acknowledge(_ tag: UInt64, multiple: Bool) { channel.acknowledge(tag, multiple: multiple) }
 
     func end(puttingBack held: Int, _ safety: SafetyCopy) async throws(ClientError) {
-        if held > 0 { return try await safety.giveBack(held, on: channel) }
+        if held > 0 { return try await safety.requeue(held, on: channel) }
         // The queue handles this after the acknowledgements, so the reply means that they have arrived.
         _ = try await channel.count(order.from.name)
     }
@@ -231,13 +233,13 @@ final class ListedSource: MoveSource {
     func supply(_ run: MoveRun) {
         // If the hold has failed, the broker has requeued the messages, so publishing any more would duplicate them.
         if let reason = hold?.failure { return run.end(because: reason) }
-        while run.takesMore, !isExhausted {
+        while run.acceptsMoreMessages, !isExhausted {
             let message = messages[state.value.supplied]
             state.value.supplied += 1
             KeptDelivery(
                 tag: UInt64(state.value.supplied), exchange: message.exchange, routingKey: message.key,
                 header: message.header, body: message.body
-            ).give(to: run.receive)
+            ).withDelivery(run.receive)
         }
     }
 

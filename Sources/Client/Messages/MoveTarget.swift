@@ -6,7 +6,7 @@ internal import WarrenManagementModel
 internal import WarrenMessagesModel
 
 /// Where a ``MoveRun`` puts its messages. The target numbers the messages from 1, and confirms or refuses them by
-/// calling ``MoveRun/answer(_:multiple:isConfirm:)``. All members except the `async` ones must be used on the run's
+/// calling ``MoveRun/handleConfirm(_:multiple:isAck:)``. All members except the `async` ones must be used on the run's
 /// event loop.
 protocol MoveTarget: AnyObject, Sendable {
     /// False while too many bytes are waiting to be written.
@@ -45,11 +45,11 @@ final class BrokerTarget: MoveTarget {
 
     func begin(for run: MoveRun) async throws(ClientError) {
         channel.onLoop { channel in
-            channel.onReturn = run.comeBack
-            channel.onConfirm = run.answer
+            channel.onReturn = run.handleReturn
+            channel.onConfirm = run.handleConfirm
             channel.onEnd = run.fail
-            channel.onBatchEnd = run.goOn
-            channel.onWritable = run.goOn
+            channel.onBatchEnd = run.advance
+            channel.onWritable = run.advance
         }
         try await channel.call(ConfirmSelect())
     }
@@ -97,20 +97,20 @@ final class FileTarget: MoveTarget {
         state.value.count += 1
         guard !state.value.isWriting else { return }
         state.value.isWriting = true
-        run.soon { [self] in write(for: run) }
+        run.executeOnLoop { [self] in write(for: run) }
     }
 
     func finish() async { if case .success(let file) = await writer.finish() { file.close() } }
 
     private func write(for run: MoveRun) {
         writer.flush { [self, lastNumber = state.value.count] failure in
-            run.soon { [self] in
+            run.executeOnLoop { [self] in
                 if let failure { run.end(because: failure.description) }
                 let hasMore = state.value.count > lastNumber
                 state.value.isWriting = hasMore
                 if hasMore { write(for: run) }
-                run.answer(lastNumber, multiple: true, isConfirm: failure == nil)
-                run.goOn()
+                run.handleConfirm(lastNumber, multiple: true, isAck: failure == nil)
+                run.advance()
             }
         }
     }
@@ -124,9 +124,9 @@ final class NoTarget: MoveTarget {
 
     func put(_ place: Placement, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, for run: MoveRun) {
         count.value += 1
-        run.soon { [number = count.value] in
-            run.answer(number, multiple: false, isConfirm: true)
-            run.goOn()
+        run.executeOnLoop { [number = count.value] in
+            run.handleConfirm(number, multiple: false, isAck: true)
+            run.advance()
         }
     }
 }

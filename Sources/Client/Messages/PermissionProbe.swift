@@ -7,9 +7,11 @@ package import WarrenMessagesModel
 
 /// Asks a broker what the user of a connection may publish.
 ///
-/// The management API shows permissions only to administrators, and omits those from LDAP or OAuth. However, a broker checks
-/// permissions as soon as a message arrives, and queues a transaction's messages only at its commit (AMQP 0-9-1 §2.2.9).
-/// So the probe publishes empty messages in a transaction and rolls it back. A refusal closes only the probe's own channel.
+/// The management API shows permissions only to administrators, and omits those from LDAP or OAuth. However, a broker
+/// checks permissions as soon as a message arrives, and queues a transaction's messages only at its commit (AMQP 0-9-1
+/// §2.2.9).
+/// So the probe publishes empty messages in a transaction and rolls it back. A refusal closes only the probe's own
+/// channel.
 actor PermissionProbe {
     /// After this many refusals, one refused routing key marks its whole exchange as forbidden. The limit exists
     /// because each refusal closes a channel and writes a line to the broker's log.

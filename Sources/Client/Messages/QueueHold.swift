@@ -56,7 +56,8 @@ final class QueueHold: MessageSource, MessageMoving {
     private let mover: MessageMover
     private let contents = Mutex(Contents())
 
-    /// Begins to read. An auto-delete queue is read with `basic.get`: the broker would delete it when a consumer leaves.
+    /// Begins to read. An auto-delete queue is read with `basic.get`: the broker would delete it when a consumer
+    /// leaves.
     /// - Throws: A `ClientError`, or a `MessageFileError` if the safety copy cannot be made.
     init(_ plan: MovePlan, on connection: ClientConnection, mover: MessageMover) async throws {
         self.plan = plan
@@ -255,7 +256,7 @@ final class QueueHold: MessageSource, MessageMoving {
 
     func acknowledge(_ tags: [UInt64]) {
         let heldTags = contents.withLock { contents in tags.compactMap { contents.tags.remove($0) } }
-        for tag in heldTags { safety.markLeft(tag, multiple: false) }
+        for tag in heldTags { safety.markAcknowledged(tag, multiple: false) }
         channel.onLoop { for tag in heldTags { $0.acknowledge(tag, multiple: false) } }
     }
 
@@ -282,7 +283,7 @@ final class QueueHold: MessageSource, MessageMoving {
         // Nack the messages instead of just closing the channel, which RabbitMQ 4.3 would count as a failed delivery.
         // If the nack fails, the broker has already requeued them, and the safety copy is kept.
         let heldCount = contents.withLock { $0.tags.count }
-        if heldCount > 0 { try? await safety.giveBack(heldCount, on: channel) }
+        if heldCount > 0 { try? await safety.requeue(heldCount, on: channel) }
         await connection.close()
         let risk = await safety.finish()
         contents.withLock { $0.status.atRisk = risk }

@@ -14,8 +14,8 @@ struct QueueMeter: Sendable {
     let channel: ClientChannel
     let endpoint: any Inspecting
 
-    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the length cannot be determined, for example because the queue
-    ///   is exclusive to another connection.
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the length cannot be determined, for example because the
+    ///   queue is exclusive to another connection.
     func measure(_ request: TargetRoom.Request) async throws(EndpointError) -> TargetRoom.Length {
         let id = request.queue.id
         let start = ContinuousClock.now

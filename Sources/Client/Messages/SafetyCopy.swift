@@ -61,7 +61,7 @@ final class SafetyCopy: Sendable {
             return try .creating(
                 "\(directory)/\(ConversionNames(queue).queue.fileName(at: Date()))-safety-\(suffix).jsonl")
         }
-        writer = MoveNotice(plan).foreseesCopy ? BatchWriter(try open()) : BatchWriter(open: open)
+        writer = MoveNotice(plan).needsSafetyCopy ? BatchWriter(try open()) : BatchWriter(open: open)
     }
 
     /// Adds a delivery unless it has no hazards. It reaches the disk with the next ``flush(then:)``.
@@ -87,7 +87,7 @@ final class SafetyCopy: Sendable {
 
     /// Whether the target could drop a copied message. If so, messages may be acknowledged at the source only after
     /// ``flush(then:)``.
-    var guardsTarget: Bool { writer != nil && contents.withLock { !$0.targets.isEmpty } }
+    var mustFlushBeforeAcknowledging: Bool { writer != nil && contents.withLock { !$0.targets.isEmpty } }
 
     /// Calls `done` once all messages so far are on the disk, or with the reason why they are not.
     func flush(then done: @escaping @Sendable (MessageFileError?) -> Void) { writer?.flush(then: done) }
@@ -99,17 +99,17 @@ final class SafetyCopy: Sendable {
     }
 
     /// A message was acknowledged in its queue; with `multiple`, so were all before it.
-    func markLeft(_ tag: UInt64, multiple: Bool) {
+    func markAcknowledged(_ tag: UInt64, multiple: Bool) {
         contents.withLock { if multiple { $0.leftUpTo = tag } else { $0.entries[tag]?.hasLeft = true } }
     }
 
     /// Requeues the channel's unacknowledged deliveries once their copy is on disk, and checks by the queue's length
     /// whether any were dropped. Returns once the queue has processed them.
-    func giveBack(_ count: Int, on channel: ClientChannel) async throws(ClientError) {
+    func requeue(_ count: Int, on channel: ClientChannel) async throws(ClientError) {
         _ = await writer?.finish()
         let hazards = Set(contents.withLock { $0.returned }.flatMap(\.whenReturned))
         let countsBefore = hazards.isEmpty ? nil : try await channel.count(queue.name)
-        channel.onLoop { if $0.failure == nil { $0.giveBackAll() } }
+        channel.onLoop { if $0.failure == nil { $0.requeueAll() } }
         let countsAfter = try await channel.count(queue.name)
         guard let countsBefore else { return }
         var report = ReturnReport(

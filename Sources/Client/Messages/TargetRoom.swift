@@ -37,7 +37,7 @@ struct TargetRoom {
         /// Why the queue has no room, although it was just measured; nil if it must be measured first.
         var reason: String?
         /// Whether the queue has consumers, which may make room.
-        var mayPass = false
+        var hasConsumers = false
     }
 
     private struct Gauge {
@@ -143,7 +143,7 @@ struct TargetRoom {
             guard fitsLength, size <= (allowance.maxBytes ?? .max) - gauge.bytes else {
                 let reason = reasonToStop(at: queue, capacity, isBytes: fitsLength)
                 return Shortage(
-                    request: shortage.request, reason: gauge.isFresh ? reason : nil, mayPass: gauge.hasConsumers)
+                    request: shortage.request, reason: gauge.isFresh ? reason : nil, hasConsumers: gauge.hasConsumers)
             }
             guard gauge.credit > 0 else {
                 return Shortage(

@@ -54,8 +54,8 @@ package struct Connector: Sendable {
     /// If all addresses are complete URLs, they are returned even if none answers, because a console then waits for the
     /// broker.
     ///
-    /// - Throws: ``NotFound``; `EndpointError.unauthorized` if the user finds no login that the broker accepts; any error of
-    ///   `knock` that is not the endpoint's.
+    /// - Throws: ``NotFound``; `EndpointError.unauthorized` if the user finds no login that the broker accepts; any
+    ///   error of `knock` that is not the endpoint's.
     package func find() async throws -> (urls: [String], login: Login?) {
         let givenURLs = addresses.map { $0.urls[0] }
         // There is nothing to find out if the URLs are complete and the user cannot be asked for a login.
@@ -98,7 +98,7 @@ package struct Connector: Sendable {
         return (answer, login)
     }
 
-    private var areWhole: Bool { addresses.allSatisfy(\.isWhole) }
+    private var areWhole: Bool { addresses.allSatisfy(\.hasScheme) }
 
     private struct Answer: Sendable {
         let url: String

@@ -64,7 +64,7 @@ package struct RemoteTarget: Sendable {
         }
 
         /// Makes one request at a URL; see `Connector.Knock`.
-        @Sendable package func knock(at url: String, as login: Login?) async throws {
+        @Sendable package func tryLogin(at url: String, as login: Login?) async throws {
             var plan = self
             plan.urls = [url]
             plan.login = login
@@ -146,7 +146,7 @@ package struct RemoteTarget: Sendable {
         }
     }
 
-    package var origin: MessageMover.Origin { amqp.named.isEmpty ? .listeners : .user }
+    package var origin: MessageMover.Origin { amqp.configured.isEmpty ? .listeners : .user }
 
     /// The name under which the broker's muted problems and safety copies are stored: the name of its context, or else
     /// its first address.
@@ -167,7 +167,7 @@ package struct RemoteTarget: Sendable {
     /// - Throws: If an address reaches another broker, or may do so.
     package func prove(_ mover: MessageMover, in vhost: String?) async throws(EndpointError) -> [AMQPURI] {
         // If no endpoint answers, use the first one and let the proof report the failure.
-        let index = (try? await RemoteEndpoint.firstOverview(of: endpoints).place) ?? 0
+        let index = (try? await RemoteEndpoint.firstOverview(of: endpoints).index) ?? 0
         return try await mover.provenAddresses(in: vhost, at: endpoints[index])
     }
 

@@ -22,6 +22,6 @@ package struct Activity {
     }
 
     package var stopsOnSwitch: Bool { if case .stops = onSwitch { true } else { false } }
-    package var lineElsewhere: String? { if case .goesOn(let line) = onSwitch { line } else { nil } }
-    package var reasonToStay: String? { if case .refuses(let reason) = onSwitch { reason } else { nil } }
+    package var lineOnOtherBrokers: String? { if case .goesOn(let line) = onSwitch { line } else { nil } }
+    package var switchRefusal: String? { if case .refuses(let reason) = onSwitch { reason } else { nil } }
 }

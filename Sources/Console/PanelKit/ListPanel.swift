@@ -34,7 +34,7 @@ package protocol DetailPanel: Panel {
     /// What is shown of one object; nil if the object is not loaded or no longer exists.
     static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail?
     /// The object whose whole detail is on the screen; by default the open one.
-    static func detailed(_ state: any PanelContext) -> ObjectRef?
+    static func objectShownInDetail(_ state: any PanelContext) -> ObjectRef?
     /// The extra data to request from the broker for the detail of an object; nil if the list has all that is needed.
     static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget?
     /// The charts of one object over the last minute.
@@ -48,7 +48,7 @@ package protocol DetailPanel: Panel {
 }
 
 extension DetailPanel {
-    package static func detailed(_ state: any PanelContext) -> ObjectRef? { state.list.opened }
+    package static func objectShownInDetail(_ state: any PanelContext) -> ObjectRef? { state.list.opened }
     package static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? { nil }
     package static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] { [] }
     package static func drawDetail(_ ref: ObjectRef, _ state: any PanelContext, _ canvas: inout Canvas) {

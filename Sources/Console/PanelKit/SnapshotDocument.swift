@@ -19,7 +19,7 @@ package struct SnapshotDocument: Encodable {
         let panel = state.panel
         let monitor = state.monitor
         state.panelType.write(state, to: &self)
-        miss(panel.name, monitor.hidden(from: panel))
+        recordMissing(panel.name, monitor.hidden(from: panel))
         if panel != .contexts { add("endpoint", monitor.endpoint) }
         add("missing", missing)
     }
@@ -41,11 +41,11 @@ package struct SnapshotDocument: Encodable {
     /// Adds the value of a sample, or records the error that explains why it has none.
     package mutating func add<Value: Encodable>(_ name: String, answer sample: Sample<Value>) {
         add(name, sample.value)
-        miss(name, sample.refusal?.message)
+        recordMissing(name, sample.refusal?.message)
     }
 
     /// Records why a part is missing or incomplete. An earlier reason is kept, and nil records nothing.
-    package mutating func miss(_ name: String, _ reason: String?) {
+    package mutating func recordMissing(_ name: String, _ reason: String?) {
         guard let reason else { return }
         missing = [name: reason].merging(missing ?? [:]) { $1 }
     }

@@ -28,7 +28,7 @@ struct CompactQueue: Sendable {
     let figures: [Double?]
 
     /// Compacts a list of queues, reusing the shapes of an earlier list where they are unchanged.
-    static func all(of queues: [QueueInfo], after earlier: [CompactQueue]) -> [CompactQueue] {
+    static func compacting(_ queues: [QueueInfo], reusing earlier: [CompactQueue]) -> [CompactQueue] {
         let earlierByID = Dictionary(earlier.map { ($0.shape.queue.id, $0) }) { _, last in last }
         let counts = counts
         let rates = rates
@@ -63,7 +63,7 @@ struct CompactQueue: Sendable {
     }
 
     /// Expands compact queues again.
-    static func queues(of records: [CompactQueue]) -> [QueueInfo] {
+    static func expanding(_ records: [CompactQueue]) -> [QueueInfo] {
         let counts = counts
         let rates = rates
         let counters = MessageStats.counters

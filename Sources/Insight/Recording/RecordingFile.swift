@@ -12,8 +12,8 @@ package struct RecordingError: Error, CustomStringConvertible {
     package init(description: String) { self.description = description }
 }
 
-/// Writes a recording: JSON lines in a gzip file of mode 0600. Each line is flushed, so that a file that is cut off can be
-/// read up to there. Used by one thread at a time.
+/// Writes a recording: JSON lines in a gzip file of mode 0600. Each line is flushed, so that a file that is cut off can
+/// be read up to there. Used by one thread at a time.
 package final class RecordingWriter: @unchecked Sendable {
     /// The size in bytes at which a recording ends, unless the user sets another.
     package static let defaultLimit = 100_000_000

@@ -83,19 +83,19 @@ package struct StateHistory: Sendable {
         let isChange = hasClusterChanged || hasNewEvent
         let isNewRefresh = previousState?.overview.sampledAt != state.overview.sampledAt
         let isBusy = state.cluster.hasHangingLists || state.probe?.hasEnded == false
-        if isChange || isNewRefresh { close() }
+        if isChange || isNewRefresh { finishPendingMoment() }
         pendingState = state
         let isDue = isBusy && state.time - (moments.last?.state.time ?? .zero) >= Self.busyInterval
-        if isChange || isDue { close() }
+        if isChange || isDue { finishPendingMoment() }
     }
 
     /// Turns the newest recorded state into a moment, if it is not one yet.
-    package mutating func close() {
+    package mutating func finishPendingMoment() {
         guard var state = pendingState.take() else { return }
         let timeline = state.clusterLog.excerpt(since: lastClusterLog)
         let items = state.queues.value?.items ?? []
         let earlierQueues = moments.last?.queues ?? []
-        let queues = items == lastQueues ? earlierQueues : CompactQueue.all(of: items, after: earlierQueues)
+        let queues = items == lastQueues ? earlierQueues : CompactQueue.compacting(items, reusing: earlierQueues)
         lastQueues = items
         lastClusterLog = state.clusterLog
         removeSeparatelyStoredParts(from: &state)
@@ -172,7 +172,7 @@ package struct StateHistory: Sendable {
             if currentState.time >= chartStart,
                 index == targetIndex || currentState.queues.sampledAt != previousState?.queues.sampledAt
             {
-                currentState.queues.value?.items = CompactQueue.queues(of: moment.queues)
+                currentState.queues.value?.items = CompactQueue.expanding(moment.queues)
                 if let (page, time) = currentState.exchanges.news(since: previousState?.exchanges) {
                     history.record(exchanges: page.items, at: time)
                 }

@@ -19,10 +19,12 @@ package struct Check {
         verdict = muting.verdict(monitor.problems, vhost: vhost)
     }
 
-    /// Observes a broker for some time, and then for up to `timeout` until everything that may have a problem has been read.
+    /// Observes a broker for some time, and then for up to `timeout` until everything that may have a problem has been
+    /// read.
     ///
     /// - Parameter progress: Gets a line about what is happening, about once a second.
-    /// - Throws: The endpoint's error if it never answers or refuses the user, and `notFound` for an unknown virtual host.
+    /// - Throws: The endpoint's error if it never answers or refuses the user, and `notFound` for an unknown virtual
+    ///   host.
     package static func observe(
         _ endpoints: [PollingClient.Endpoint], vhost: String?, options: DiagnosisOptions, for time: Duration,
         timeout: Duration,
@@ -88,7 +90,7 @@ package struct Check {
     }
 
     /// A message that the time ran out before everything was read; nil if it did not, or if there is a known reason.
-    package var delay: String? {
+    package var timeoutMessage: String? {
         guard !Self.unread(in: verdict, monitor).isEmpty, monitor.status.error == nil,
             !monitor.cluster.hasHangingLists, !monitor.cluster.isDivided
         else { return nil }
@@ -96,7 +98,8 @@ package struct Check {
             "\(monitor.endpoint) is slow: the check is incomplete after \(Figures.wholeAge(monitor.time)); raise --timeout to wait longer"
     }
 
-    /// Why there is no verdict on the queues, the nodes or their alarms; nil if they were read, or if there is only a ``delay``.
+    /// Why there is no verdict on the queues, the nodes or their alarms; nil if they were read, or if there is only a
+    /// ``timeoutMessage``.
     package var failure: EndpointError? {
         if let error = monitor.status.error { return error }
         for case .closedVhosts(let names) in verdict.notChecked {
@@ -104,8 +107,8 @@ package struct Check {
             guard vhost != nil || areAllVhostsClosed else { continue }
             return .forbidden("vhost '\(names[0])'", tagNeeded: nil)
         }
-        // Data that is still being read counts as a failure unless `delay` reports it.
-        let failingGap = verdict.notChecked.first { $0.isInProgress ? delay == nil : $0.isEssential }
+        // Data that is still being read counts as a failure unless `timeoutMessage` reports it.
+        let failingGap = verdict.notChecked.first { $0.isInProgress ? timeoutMessage == nil : $0.isEssential }
         guard let gap = failingGap else { return nil }
         if monitor.cluster.hasHangingLists { return .timedOut(monitor.endpoint, after: monitor.time) }
         return monitor.surveyError ?? monitor.nodes.error
@@ -121,7 +124,8 @@ package struct Check {
 
     // MARK: Text
 
-    /// One line for each problem and each part that was not checked, and then the counts. Names may contain control characters.
+    /// One line for each problem and each part that was not checked, and then the counts. Names may contain control
+    /// characters.
     package var lines: [String] {
         let problems =
             (verdict.alarms + verdict.notes).flatMap { lines(of: $0, label: $0.severity.word) }
@@ -138,9 +142,9 @@ package struct Check {
     }
 
     private var summaryLine: String {
-        let isComplete = verdict.notChecked.isEmpty && delay == nil
+        let isComplete = verdict.notChecked.isEmpty && timeoutMessage == nil
         let result =
-            (delay == nil ? [] : ["incomplete"]) + verdict.counts().map(\.text)
+            (timeoutMessage == nil ? [] : ["incomplete"]) + verdict.counts().map(\.text)
             + (verdict.alarms.isEmpty ? [isComplete ? "no problems" : "no problem seen"] : [])
         let mutedCount = verdict.muted.isEmpty ? [] : ["\(verdict.muted.count.grouped) muted"]
         return
@@ -167,7 +171,7 @@ package struct Check {
 
     package var document: JSONValue {
         .object([
-            "error": (failure?.message ?? delay).map(JSONValue.string) ?? .null,
+            "error": (failure?.message ?? timeoutMessage).map(JSONValue.string) ?? .null,
             "endpoint": .string(monitor.endpoint),
             "observed_seconds": .integer(Int(monitor.time / .seconds(1))),
             "problems": .array((verdict.alarms + verdict.notes + verdict.muted).map(json)),
@@ -181,7 +185,7 @@ package struct Check {
         let objects = line.problems.flatMap(\.objects).uniqued().map {
             JSONValue.object(["type": .string($0.type.rawValue), "vhost": .string($0.vhost), "name": .string($0.name)])
         }
-        let mutedUntil = muting.end(of: problem)
+        let mutedUntil = muting.mutedUntil(problem)
         var fields: [String: JSONValue] = [
             "severity": .string(line.severity.rawValue), "kind": .string(problem.kind.rawValue),
             "summary": .string(sentence(problem)), "objects": .array(objects), "muted": .bool(mutedUntil != nil),

@@ -21,7 +21,7 @@ package enum FailoverWords {
     }
 
     /// Formats a duration that is still growing, with an ellipsis and at most one decimal: "1.2 s…".
-    package static func lasting(_ milliseconds: Double) -> String {
+    package static func ongoingSpan(_ milliseconds: Double) -> String {
         milliseconds < 1_000 || milliseconds >= 99_950
             ? span(milliseconds) + "…" : tenths(milliseconds / 1_000) + " s…"
     }
@@ -54,7 +54,7 @@ package enum FailoverWords {
     package static func outage(_ line: FailoverTimeline.QueueLine) -> String {
         switch line.outage {
         case .ended(let from, let to): span(to - from)
-        case .lasting(let from, let to): lasting(to - from)
+        case .lasting(let from, let to): ongoingSpan(to - from)
         case .none: "no gap"
         case .idle: "no confirms"
         case .notMeasured: "–"
@@ -77,10 +77,11 @@ package enum FailoverWords {
         return isNearZero ? "under \(to) s" : "\(from)–\(to) s"
     }
 
-    /// For how long a queue was down, or has been: "6.2 s", "7.0 s…", and from polls "3.0–5.1 s". Nil if that is not known.
+    /// For how long a queue was down, or has been: "6.2 s", "7.0 s…", and from polls "3.0–5.1 s". Nil if that is not
+    /// known.
     package static func downTime(_ line: FailoverTimeline.QueueLine, precision: Double) -> String? {
         guard let time = line.downTime else { return nil }
-        guard let most = time.most else { return lasting(time.least) }
+        guard let most = time.most else { return ongoingSpan(time.least) }
         if precision < tenthOfSecond { return span(most) }
         return length(least: time.least, most: most)
     }

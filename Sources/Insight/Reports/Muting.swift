@@ -23,7 +23,7 @@ package struct Muting {
 
     /// Until when a problem is muted, in seconds since 1970. Infinity if the mute never expires, and nil if it is not
     /// muted.
-    package func end(of problem: Problem) -> Double? {
+    package func mutedUntil(_ problem: Problem) -> Double? {
         if isConfigured(problem) { return .infinity }
         return mutes.mute(of: problem, at: now).map { $0.until ?? .infinity }
     }
@@ -34,6 +34,6 @@ package struct Muting {
     }
 
     package func verdict(_ log: ProblemLog, vhost: String?) -> Verdict {
-        Verdict(log, vhost: vhost) { end(of: $0) != nil }
+        Verdict(log, vhost: vhost) { mutedUntil($0) != nil }
     }
 }

@@ -15,8 +15,8 @@ package struct NagiosReport {
     private var performanceData = ""
     private var details: [String] = []
 
-    /// A check that could not be made. By the guidelines, a service that does not answer is critical, and a plugin that cannot
-    /// do its work is unknown.
+    /// A check that could not be made. By the guidelines, a service that does not answer is critical, and a plugin that
+    /// cannot do its work is unknown.
     package init(error: String, isBrokerDown: Bool) {
         state = isBrokerDown ? .critical : .unknown
         summary = error
@@ -25,7 +25,7 @@ package struct NagiosReport {
     /// - Parameter least: The lowest severity that changes the state; nil if none does. A note counts as a warning.
     package init(_ check: Check, failingFrom least: Problem.Severity?) {
         let failingProblems = check.problems(from: least)
-        let obstacle = check.failure?.message ?? check.delay
+        let obstacle = check.failure?.message ?? check.timeoutMessage
         state = Self.state(of: check, failingProblems: failingProblems, isComplete: obstacle == nil)
         let worstSentence = failingProblems.max { $0.severity < $1.severity }.map { check.sentence($0.problem) }
         let parts = check.verdict.counts().map(\.text) + [worstSentence, obstacle].compactMap { $0 }

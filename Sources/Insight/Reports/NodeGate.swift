@@ -60,7 +60,8 @@ package struct NodeGate {
     /// Observes a broker until the answer is yes or the time is up.
     ///
     /// - Parameter progress: Gets a line about what is happening, twice a second.
-    /// - Throws: The endpoint's error if it refuses the user or never answers, and `notFound` if the cluster has no such node.
+    /// - Throws: The endpoint's error if it refuses the user or never answers, and `notFound` if the cluster has no
+    ///   such node.
     package static func observe(
         _ question: Question, node: String, accepting risks: [StopCheck.Risk], at endpoints: [PollingClient.Endpoint],
         times: Times,

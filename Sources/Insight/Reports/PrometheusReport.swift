@@ -3,8 +3,8 @@ import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMonitor
 
-/// The result of a check in Prometheus's text format, for the textfile collector of node_exporter, which takes no timestamps
-/// (https://prometheus.io/docs/instrumenting/exposition_formats/).
+/// The result of a check in Prometheus's text format, for the textfile collector of node_exporter, which takes no
+/// timestamps (https://prometheus.io/docs/instrumenting/exposition_formats/).
 package struct PrometheusReport {
     private typealias Series = (labels: [(name: String, value: String)], value: Int)
 
@@ -23,7 +23,7 @@ package struct PrometheusReport {
     /// An incomplete check lists the problems that it has found, but has no counts.
     package init(_ check: Check, broker: String) {
         self.broker = broker
-        let isComplete = check.failure == nil && check.delay == nil
+        let isComplete = check.failure == nil && check.timeoutMessage == nil
         addSuccess(isComplete)
         let openProblems = check.problems(from: .info)
         let counts: [Series] = Problem.Severity.allCases.reversed().map { severity in

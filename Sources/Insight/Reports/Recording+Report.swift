@@ -11,8 +11,8 @@ extension Recording {
     ///
     /// - Parameters:
     ///   - utcOffset: How far the reader's clock is ahead of UTC.
-    ///   - since: The time of day at which the report begins, in seconds since midnight. An outage that reaches into the time of
-    ///     the report is given in full.
+    ///   - since: The time of day at which the report begins, in seconds since midnight. An outage that reaches into
+    ///     the time of the report is given in full.
     ///   - until: The time of day at which it ends.
     /// - Throws: If nothing was recorded between those times.
     package func report(utcOffset: Duration, since: Int? = nil, until: Int? = nil) throws(RecordingError) -> String {
@@ -168,7 +168,7 @@ private struct Report {
     }
 
     private var unobservedSentence: String? {
-        let unobservedTime = unobserved.reduce(0) { $0 + $1.least }
+        let unobservedTime = unobserved.reduce(0) { $0 + $1.minLength }
         return unobservedTime > 0 ? "For \(FailoverWords.span(unobservedTime)), nothing was observed." : nil
     }
 
@@ -324,8 +324,10 @@ private struct Report {
         let names = Set(log.nodes.map(\.name)).union(log.events.filter { $0.kind == .removed }.map(\.node))
         let gaps = Set(log.unobserved.map(\.from))
         func isNotable(_ period: ClusterLog.Period) -> Bool {
-            if period.state == .unknown { return !gaps.contains(period.from) && period.least >= Self.minNotableUnknown }
-            return period.state != .starting || period.least >= Self.minNotableStart
+            if period.state == .unknown {
+                return !gaps.contains(period.from) && period.minLength >= Self.minNotableUnknown
+            }
+            return period.state != .starting || period.minLength >= Self.minNotableStart
         }
         return names.sorted().flatMap { name in
             log.periods(ofNode: name).filter(isNotable).map { (name: name, period: $0) }
@@ -338,7 +340,7 @@ private struct Report {
             node: name, state: period.state?.rawValue ?? (isSlow ? "slow" : "cut"), from: begin(of: period),
             length: length(of: period), evidence: period.begin.isInjected ? "injected" : period.begin.text,
             begin: period.from, milliseconds: period.likelyLength,
-            isKnown: period.state != .unknown, isLong: period.least >= Self.minLongAbsence)
+            isKnown: period.state != .unknown, isLong: period.minLength >= Self.minLongAbsence)
     }
 
     /// The restarts that only a node's uptime revealed.
@@ -361,17 +363,17 @@ private struct Report {
     }
 
     private func length(of period: ClusterLog.Period) -> String {
-        let least = period.state == .unknown ? (period.end?.at ?? log.now) - period.from : period.least
+        let least = period.state == .unknown ? (period.end?.at ?? log.now) - period.from : period.minLength
         let end = period.end == nil && log.now - period.until < Self.endTolerance ? ", to the end" : ""
         guard log.isPolled, period.state != .unknown else { return FailoverWords.span(least) + end }
-        guard least >= Self.minKnownLength || period.most != nil else { return "an unknown time" }
+        guard least >= Self.minKnownLength || period.maxLength != nil else { return "an unknown time" }
         // If a node's absence has no upper bound, say when the node was next seen running.
-        let isUnboundedNodeAbsence = period.most == nil && period.state != nil && period.begin.queue == nil
+        let isUnboundedNodeAbsence = period.maxLength == nil && period.state != nil && period.begin.queue == nil
         let returnEvent = log.events.first {
             isUnboundedNodeAbsence && $0.at > period.from && $0.node == period.begin.node && $0.state == .running
         }
         let returnNote = returnEvent.map { " (back by \(clock(logged: $0.at)))" }
-        return FailoverWords.length(least: least, most: period.most) + (returnNote ?? end)
+        return FailoverWords.length(least: least, most: period.maxLength) + (returnNote ?? end)
     }
 
     /// What each failure did to each watched queue. A timeline keeps only a minute of confirms, so each failure is read
@@ -525,5 +527,5 @@ private struct Report {
 
 extension ClusterLog.Period {
     /// The midpoint between the period's shortest and longest possible length, for comparing periods.
-    fileprivate var likelyLength: Double { (least + (most ?? least)) / 2 }
+    fileprivate var likelyLength: Double { (minLength + (maxLength ?? minLength)) / 2 }
 }

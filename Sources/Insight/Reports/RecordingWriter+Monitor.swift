@@ -63,7 +63,7 @@ extension RecordingWriter {
             failure = error
         }
         await client.probe(nil, named: nil)
-        past.close()
+        past.finishPendingMoment()
         try add(past, [], of: broker)
         if let failure { throw failure }
     }

@@ -27,7 +27,7 @@ package struct NodeCommands: NodeControl {
             // ignored, because after ctrl-c nobody may be reading the error output, and a restart must still finish.
             let script = "trap '' PIPE; \(command.trimmingCharacters(in: .whitespacesAndNewlines)) \"$1\""
             try await UserCommand.run(
-                ["/bin/sh", "-c", script, "sh", node.name], variables: ["WARREN_NODE_NUMBER": "\(node.place + 1)"],
+                ["/bin/sh", "-c", script, "sh", node.name], variables: ["WARREN_NODE_NUMBER": "\(node.index + 1)"],
                 limit: Self.timeout)
         } catch {
             throw Failure(description: "\(option) for \(node.name): \(error.reason)")

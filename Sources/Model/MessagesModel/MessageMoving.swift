@@ -244,7 +244,8 @@ package struct MoveTally: Hashable, Sendable {
 /// Moves messages from queue to queue with their properties, headers and bodies.
 package protocol MessageMoving: Sendable {
     /// Moves the messages that are ready, until the ordered count is reached or the task is cancelled. No message is
-    /// lost, however the move ends, unless ``MoveTally/atRisk`` says so. `report` is called with the progress now and then.
+    /// lost, however the move ends, unless ``MoveTally/atRisk`` says so. `report` is called with the progress now and
+    /// then.
     ///
     /// A move never deletes its source, and stops before a queue at its target exceeds a limit. It reads the settings
     /// of both from `endpoint` (``MovePlan``).

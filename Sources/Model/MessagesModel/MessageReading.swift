@@ -1,6 +1,7 @@
 package import WarrenManagementModel
 
-/// Shows messages without removing any: copies of those that pass an exchange, a stream's, or the first ones of a queue.
+/// Shows messages without removing any: copies of those that pass an exchange, a stream's, or the first ones of a
+/// queue.
 package protocol MessageReading: Sendable {
     /// Begins to read, and returns when messages can arrive. A tail asks `endpoint` for the exchange's bindings.
     /// - Throws: If reading could not begin. Nothing is left behind on the broker then.

@@ -15,7 +15,7 @@ package struct MoveNotice: Hashable, Sendable {
     /// Whether the broker may drop messages of which no copy is kept.
     package private(set) var risksLoss = false
     /// Whether a warning is about messages that a safety copy protects.
-    package private(set) var foreseesCopy = false
+    package private(set) var needsSafetyCopy = false
     /// Whether a warning says that the target may drop messages.
     private(set) var warnsOfTarget = false
 
@@ -42,7 +42,7 @@ package struct MoveNotice: Hashable, Sendable {
         if order.target == .origin {
             details.append("x-death moves to \(MoveOrder.previousDeathsHeader), so retry counters are reset.")
         }
-        if foreseesCopy { warnOfSafetyCopy(order) }
+        if needsSafetyCopy { warnOfSafetyCopy(order) }
     }
 
     private mutating func describeTarget(_ plan: MovePlan) {
@@ -74,7 +74,7 @@ package struct MoveNotice: Hashable, Sendable {
         // Only whether messages are held matters for the notice, so 0 stands in for the time of their delivery.
         let heldSince = order.holdsMessages ? 0 : nil
         let losses = source.losses(returning: QueueBehaviour.Message(), heldSince: heldSince)
-        foreseesCopy = !losses.isEmpty
+        needsSafetyCopy = !losses.isEmpty
         for hazard in source.hazards(heldSince: heldSince) {
             let fate =
                 if !losses.contains(hazard) {
@@ -119,7 +119,7 @@ package struct MoveNotice: Hashable, Sendable {
                 queues.count > 1 ? " The same goes for \((queues.count - 1).counting("other queue"))." : ""
             warnings.append(hazard.sentence(whenAddedTo: queues.min()?.wrappedValue ?? "") + otherQueues)
             warnsOfTarget = true
-            if !order.keeps, !order.isRestore { foreseesCopy = true }
+            if !order.keeps, !order.isRestore { needsSafetyCopy = true }
         }
     }
 

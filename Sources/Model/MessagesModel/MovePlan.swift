@@ -12,7 +12,7 @@ package struct MovePlan: Sendable {
     /// The virtual host that the messages are published to; nil if they are not published.
     private(set) var target: VhostTopology?
     /// Whether the target is in another virtual host or on another broker.
-    package private(set) var isAway = false
+    package private(set) var hasTargetElsewhere = false
     /// The protocols other than AMQP 0-9-1 that the source's clients use, or that listed messages were published with.
     private(set) var protocols: Set<OtherProtocol> = []
     /// Whether a message that is delivered for the first time stays in the source if the move fails and requeues it.
@@ -31,7 +31,8 @@ package struct MovePlan: Sendable {
     /// How many messages of a file are checked before it is restored.
     private static let sampledLines = 200
 
-    /// Reads the source and the target of an order. `other` is the target's broker and vhost, if these are not the source's.
+    /// Reads the source and the target of an order. `other` is the target's broker and vhost, if these are not the
+    /// source's.
     ///
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the order cannot be carried out, or the endpoint cannot tell.
     package static func read(
@@ -49,7 +50,7 @@ package struct MovePlan: Sendable {
         _ order: MoveOrder, at endpoint: any Inspecting, to other: (endpoint: any Inspecting, vhost: String)?
     ) async throws(EndpointError) {
         self.order = order
-        isAway = other != nil
+        hasTargetElsewhere = other != nil
         if order.publishes {
             target = try await .read(other?.vhost ?? order.from.vhost, at: other?.endpoint ?? endpoint)
             try checkTarget()
@@ -60,7 +61,7 @@ package struct MovePlan: Sendable {
             return
         }
         // If the target is in the same vhost, its topology is also the source's and need not be read again.
-        let sourceTopology = isAway ? nil : target
+        let sourceTopology = hasTargetElsewhere ? nil : target
         (source, protocols) = try await concurrently { () throws(EndpointError) -> QueueBehaviour? in
             guard order.takesFromQueue else { return nil }
             if let problem = order.from.name.amqpProblem { throw .notBegun("", reason: problem) }
@@ -94,9 +95,9 @@ package struct MovePlan: Sendable {
         affecting order: MoveOrder, at endpoint: any Inspecting, known sourceTopology: VhostTopology?
     ) async throws(EndpointError) -> Set<OtherProtocol> {
         guard order.target != .nowhere else { return [] }
-        // Only the messages of a tail have neither a delivery tag nor an offset.
+        // The messages of a tail have neither a delivery tag nor an offset.
         let isTail = if let first = order.listed.first { first.tag == nil && first.offset == nil } else { false }
-        return try await OtherProtocol.ofClients(
+        return try await OtherProtocol.usedByClients(
             feeding: [order.from.name], in: order.from.vhost, areQueues: !isTail, at: endpoint,
             known: sourceTopology
         )
@@ -169,7 +170,7 @@ package struct MovePlan: Sendable {
     package func capacity(of queue: QueueBehaviour) -> QueueBehaviour.Capacity? {
         guard var capacity = queue.capacity else { return nil }
         // A message that comes back to its own queue takes the place of its original.
-        if !isAway, !order.isRestore, !order.keeps, queue.queue.id == order.from {
+        if !hasTargetElsewhere, !order.isRestore, !order.keeps, queue.queue.id == order.from {
             capacity.maxLength = nil
             if order.body == nil { capacity.maxBytes = nil }
         }
@@ -185,7 +186,7 @@ package struct MovePlan: Sendable {
         if queue.deadLettersByKey {
             return "a shovel would replace the routing key that \(queue.queue.name) uses to route dead letters"
         }
-        let needsCopy = order.safetyCopies != nil && MoveNotice(self).foreseesCopy
+        let needsCopy = order.safetyCopies != nil && MoveNotice(self).needsSafetyCopy
         return needsCopy ? "a shovel cannot make the safety copy; turn it off to continue without one" : nil
     }
 
@@ -210,8 +211,8 @@ package struct MovePlan: Sendable {
             + (source?.deliveryLimit == nil ? [] : ["x-delivery-count", "x-acquired-count"])
     }
 
-    /// How the source could lose a message that it has just delivered. With `isHeld` the message stays unacknowledged until
-    /// the end; otherwise it is put back only if the move fails.
+    /// How the source could lose a message that it has just delivered. With `isHeld` the message stays unacknowledged
+    /// until the end; otherwise it is put back only if the move fails.
     package func losses(returning message: ReadMessage, isHeld: Bool) -> [Hazard] {
         // Fast path for most messages of a plain move.
         if !isHeld, survivesFirstReturn, message.wasNeverReturned { return [] }

@@ -75,7 +75,8 @@ package struct Placement: Sendable {
 /// 1. Its original exchange, if that provably leads to nothing else.
 /// 2. The default exchange, with the queue's name in `BCC`. The key must not name another queue, and the extra key must
 ///    not change where a dead letter goes.
-/// 3. The default exchange, with the queue's name as the key. The message stays if its dead letter would then be dropped,
+/// 3. The default exchange, with the queue's name as the key. The message stays if its dead letter would then be
+/// dropped,
 ///    unless the user was warned of that.
 ///
 /// A way is skipped once the broker has refused the permission for it.

@@ -52,7 +52,7 @@ extension MoveTally {
     private static let maxListedDestinations = 3
 
     /// The result of the move, as the end of a sentence.
-    package func words(_ order: MoveOrder) -> String {
+    package func summary(for order: MoveOrder) -> String {
         var parts = [headline(order)]
         if isEstimate { parts.append("their routing key is now \(order.target.words)") }
         parts += StayReason.allCases.compactMap { reason in staying[reason].map(reason.clause(count:)) }

@@ -33,7 +33,8 @@ package enum OtherProtocol: CaseIterable, Sendable {
         var protocols: Set<OtherProtocol> = []
         for (vhost, ids) in Dictionary(grouping: queues, by: \.vhost.exact) {
             protocols.formUnion(
-                try await ofClients(feeding: ids.map(\.name), in: vhost.wrappedValue, areQueues: true, at: endpoint))
+                try await usedByClients(feeding: ids.map(\.name), in: vhost.wrappedValue, areQueues: true, at: endpoint)
+            )
         }
         return allCases.filter(protocols.contains).map(\.warning)
     }
@@ -59,7 +60,7 @@ package enum OtherProtocol: CaseIterable, Sendable {
     private static let maxAskedConnections = 20
 
     /// The protocols of the clients that use these queues or exchanges, or any queue or exchange upstream of them.
-    static func ofClients(
+    static func usedByClients(
         feeding sources: [String], in vhost: String, areQueues: Bool, at endpoint: any Inspecting,
         known: VhostTopology? = nil
     ) async throws(EndpointError) -> Set<OtherProtocol> {

@@ -22,16 +22,16 @@ package struct TailPlan: Hashable, Sendable {
     /// The bindings to make.
     package var bindings: Set<Binding>
     /// How many bindings to other exchanges are not copied: a message that follows one may still reach no queue.
-    package var leftOut: Int
+    package var uncopiedBindingCount: Int
 
     /// The maximum number of bindings that a tail creates.
     package static let maxBindings = 1_000
     /// The search for the exchange ends after this many exchanges with similar names.
     private static let maxSearchedExchanges = 100_000
 
-    package init(bindings: Set<Binding>, leftOut: Int = 0) {
+    package init(bindings: Set<Binding>, uncopiedBindingCount: Int = 0) {
         self.bindings = bindings
-        self.leftOut = leftOut
+        self.uncopiedBindingCount = uncopiedBindingCount
     }
 
     /// Why an exchange cannot be tailed in any way; nil if it can.
@@ -113,7 +113,7 @@ package struct TailPlan: Hashable, Sendable {
         guard toQueues.count <= Self.maxBindings else {
             throw Self.refused("it would need \(toQueues.count) bindings, more than \(Self.maxBindings); specify a key")
         }
-        self.init(bindings: toQueues, leftOut: toExchanges.subtracting(toQueues).count)
+        self.init(bindings: toQueues, uncopiedBindingCount: toExchanges.subtracting(toQueues).count)
     }
 
     /// The bindings that match exactly the messages that match both `key` and one of the originals.

@@ -7,8 +7,8 @@ package struct Forwarder: Hashable, Sendable {
 
     /// The queue or exchange at one end.
     package struct End: Hashable, Sendable {
-        /// The host in its URI; nil if the URI has none, which means this broker. A host may be this broker too, but the
-        /// management API cannot tell.
+        /// The host in its URI; nil if the URI has none, which means this broker. A host may be this broker too, but
+        /// the management API cannot tell.
         package var host: String?
         package var id: ObjectID
         package var isQueue: Bool
@@ -89,7 +89,8 @@ package struct Forwarder: Hashable, Sendable {
     /// Whether its backlog is deleted when it stops gracefully; nil if that is not known.
     ///
     /// A forwarder that reads from an exchange uses a queue of its own. A shovel's queue is exclusive, and a link
-    /// deletes its queue unless the upstream says otherwise (RabbitMQ, "Federation Reference": `resource-cleanup-mode`).
+    /// deletes its queue unless the upstream says otherwise (RabbitMQ, "Federation Reference":
+    /// `resource-cleanup-mode`).
     package var deletesBacklog: Bool? {
         switch kind {
         case .shovel: source.map { !$0.isQueue }
@@ -155,8 +156,8 @@ extension FederationLink {
 }
 
 extension RoutingTable {
-    /// The queues that a forwarder's messages reach. Nil if its destination is on another broker, is a missing exchange, or is
-    /// in a vhost that this table does not have.
+    /// The queues that a forwarder's messages reach. Nil if its destination is on another broker, is a missing
+    /// exchange, or is in a vhost that this table does not have.
     package func route(of forwarder: Forwarder) -> Route? {
         guard let end = forwarder.destination, end.isLocal else { return nil }
         let exchange = end.isQueue ? ObjectID(vhost: end.id.vhost, name: "") : end.id

@@ -1,7 +1,8 @@
 /// How a messaging framework uses a broker: how it names its objects, how it delays and retries, and where it records
 /// the task, the error and the origin of a failed message.
 ///
-/// A profile tells the diagnosis what counts as progress and which drops are intended. It never exempts a queue as a whole.
+/// A profile tells the diagnosis what counts as progress and which drops are intended. It never exempts a queue as a
+/// whole.
 ///
 /// ```swift
 /// FrameworkProfile.recognizing("default.XQ", as: .errorQueue)?.name  // "Dramatiq"
@@ -63,7 +64,8 @@ package struct FrameworkProfile: Sendable {
 
     /// Every profile. The last one has the names that many applications choose.
     package static let all = [
-        // Celery, "Message Protocol" and "Configuration and defaults". A worker holds a task with an ETA until it is due.
+        // Celery, "Message Protocol" and "Configuration and defaults". A worker holds a task with an ETA until it is
+        // due.
         FrameworkProfile(
             name: "Celery",
             names: [

@@ -1,6 +1,7 @@
 package import WarrenManagementModel
 
-/// Answers what a queue will do with a message that is held, returned or added. Every action on messages asks this type.
+/// Answers what a queue will do with a message that is held, returned or added. Every action on messages asks this
+/// type.
 ///
 /// It knows a list of settings and a range of releases, as measured on RabbitMQ 3.10, 3.13, 4.0, 4.2 and 4.3 and on
 /// Warren, and as read in the source of LavinMQ 2.9. Anything else is a ``Hazard``.
@@ -229,8 +230,8 @@ package struct QueueBehaviour: Sendable {
 
     // MARK: Dead letters
 
-    /// Where a message with these keys goes when the queue dead-letters it, and with which keys. Nil if the queue has no
-    /// dead-letter exchange, or the topology is not known.
+    /// Where a message with these keys goes when the queue dead-letters it, and with which keys. Nil if the queue has
+    /// no dead-letter exchange, or the topology is not known.
     func deadLetterRoute(keys: [RoutingKey]?) -> (route: Route, keys: [RoutingKey]?)? {
         guard let exchange = rules.deadLetterExchange, let topology else { return nil }
         let keys = rules.deadLetterKey.map { [Array($0.utf8)] } ?? keys

@@ -1,7 +1,8 @@
 import WarrenBasics
 package import WarrenManagementModel
 
-/// The exchanges, bindings and queue names of a broker or of a definitions file: all that is needed to find a ``Route``.
+/// The exchanges, bindings and queue names of a broker or of a definitions file: all that is needed to find a
+/// ``Route``.
 package struct RoutingTable: Sendable {
     /// The exchanges by virtual host and name.
     package let exchanges: [ObjectID: RoutingExchange]

@@ -38,11 +38,11 @@ struct UsersTests {
     @Test("a client is on this machine where its connection has not left it")
     func thisMachine() {
         for address in ["127.0.0.1", "127.8.9.10", "::1", "::ffff:127.0.0.1", "10.0.0.1"] {
-            #expect(ThisMachine.isSource(address, of: "10.0.0.1"), "\(address)")
+            #expect(ThisMachine.isOrigin(ofPeer: address, localAddress: "10.0.0.1"), "\(address)")
         }
         for address in ["10.0.0.2", "128.0.0.1", "::2", "fe80::1", "::ffff:10.0.0.1", "", nil] {
-            #expect(!ThisMachine.isSource(address, of: "10.0.0.1"), "\(address ?? "none")")
+            #expect(!ThisMachine.isOrigin(ofPeer: address, localAddress: "10.0.0.1"), "\(address ?? "none")")
         }
-        #expect(!ThisMachine.isSource(nil, of: nil))
+        #expect(!ThisMachine.isOrigin(ofPeer: nil, localAddress: nil))
     }
 }

@@ -135,7 +135,7 @@ struct ClusterDirectoryTests {
             _ = try DataDirectory(path: path, isMember: true).raiseIncarnation()
             if journals.contains(number) { try batch().write(to: journal(of: number)) }
         }
-        try cluster.noteBeginning()
+        try cluster.markFirstStartComplete()
     }
 
     /// A cluster whose nodes have all written a journal; only the journals of the nodes in `left` still exist.

@@ -172,7 +172,7 @@ struct FileStorageTests {
     func sizeOfRoom() throws {
         let folder = FileManager.default.temporaryDirectory.path + "/warren-room-\(UUID().uuidString)"
         defer { try? FileManager.default.removeItem(atPath: folder) }
-        let room = FileStorage.room(for: 4 << 20)
+        let room = FileStorage.preallocatedBytes(for: 4 << 20)
         FileStorage(try DataDirectory(path: folder), sync: .os, roomBytes: room) { _ in }.close()
         #expect(FileManager.default.contents(atPath: folder + "/prepared")?.count == 4 << 20 + 128 << 10)
     }

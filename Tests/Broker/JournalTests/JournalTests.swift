@@ -111,12 +111,12 @@ struct JournalTests {
     @Test("storage that keeps no bytes is waited for all the same")
     func volatile() {
         var journal = Journal(storage: SlowStorage(keepsBytes: false))
-        journal.pass(byteCount: 5)
+        journal.advanceWithoutStoring(byteCount: 5)
         guard let (_, batch) = journal.beginFlush() else {
             Issue.record("nothing is waited for")
             return
         }
-        journal.pass(byteCount: 7)
+        journal.advanceWithoutStoring(byteCount: 7)
         journal.completed(batch, nil)
         #expect(journal.durable == JournalPosition(5) && journal.appended == JournalPosition(12))
     }

@@ -204,7 +204,7 @@ import WarrenTestSupport
     @Test("a body that stops until the server closes the connection changes nothing")
     func stalled() async throws {
         var settings = ManagementSettings()
-        settings.silence = .milliseconds(300)
+        settings.idleTimeout = .milliseconds(300)
         try await withListener(settings) { listener, client, broker throws in
             client.send(Self.declare("q", "Content-Length: 3\r\n") + "{}")
             #expect(try await client.answersUntilClosed().isEmpty)
@@ -229,7 +229,7 @@ import WarrenTestSupport
     @Test("a connection is closed when it stays silent, or sends its headers too slowly")
     func silence() async throws {
         var settings = ManagementSettings()
-        settings.silence = .milliseconds(300)
+        settings.idleTimeout = .milliseconds(300)
         try await withListener(settings) { listener, silent, _ in
             let slow = try await RawClient(port: listener.port)
             slow.send("GET /api/whoami HTTP/1.1\r\nX-Slow: ")
@@ -245,7 +245,7 @@ import WarrenTestSupport
     @Test("a client that reads no answers is not served further, and is closed")
     func backPressure() async throws {
         var settings = ManagementSettings()
-        settings.silence = .seconds(1)
+        settings.idleTimeout = .seconds(1)
         try await withListener(settings) { listener, _, broker in
             let large = QueueSettings(arguments: ["note": .string(String(repeating: "x", count: 50_000))])
             try await broker.endpoint.declareQueue(vhost: "/", name: "large", settings: large)

@@ -148,7 +148,7 @@ struct CodecTests {
                 if dice.chance(5) {
                     hand.group.snapshotTaken(at: hand.group.appliedIndex, keeping: UInt64(dice.below(3)))
                 }
-                if let incoming = hand.group.incoming, incoming.isComplete, dice.chance(20) {
+                if let incoming = hand.group.incomingSnapshot, incoming.isComplete, dice.chance(20) {
                     hand.group.snapshotInstalled(incoming.mark, now: hand.now, into: &hand.output)
                     hand.flush()
                 }

@@ -57,7 +57,7 @@ struct LeadershipTests {
     @Test("a commit notice may wait for entries that carry it")
     func delayedNotice() throws {
         var settings = RaftSettings()
-        settings.commitNoticeDelay = 5_000_000
+        settings.commitUpdateDelay = 5_000_000
         let hand = ManualNode(settings: settings)
         hand.leadInPeace()
         _ = hand.timeOut()
@@ -75,9 +75,9 @@ struct LeadershipTests {
     @Test("a commit notice that waits longer than a retry makes no sense")
     func lateNotice() {
         var settings = RaftSettings()
-        settings.commitNoticeDelay = settings.retryInterval - 1
+        settings.commitUpdateDelay = settings.retryInterval - 1
         #expect(settings.isSensible)
-        settings.commitNoticeDelay += 1
+        settings.commitUpdateDelay += 1
         #expect(!settings.isSensible)
     }
 

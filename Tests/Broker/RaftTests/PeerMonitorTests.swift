@@ -80,7 +80,7 @@ struct PeerMonitorTests {
     func silence() {
         var (one, _) = pair()
         var output = PeerOutput()
-        beat(&one, times: one.patience - 1, into: &output)
+        beat(&one, times: one.maxSilentHeartbeats - 1, into: &output)
         #expect(output.events.isEmpty)
         #expect(one.nextDeadline == 3 * Self.second)
         beat(&one, times: 1, into: &output)
@@ -147,7 +147,7 @@ struct PeerMonitorTests {
     func otherTraffic() {
         var (one, _) = pair()
         var output = PeerOutput()
-        beat(&one, times: one.patience - 1, into: &output)
+        beat(&one, times: one.maxSilentHeartbeats - 1, into: &output)
         one.heard(from: 2)
         beat(&one, times: 1, into: &output)
         #expect(output.events.isEmpty)

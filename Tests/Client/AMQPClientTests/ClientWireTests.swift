@@ -24,7 +24,7 @@ struct ClientWireTests {
             for _ in 1...100 {
                 try socket.writeInbound(ByteBuffer(bytes: heartbeats.dropFirst(4) + heartbeats.prefix(4)))
             }
-            let rest = try #require(wire.rest)
+            let rest = try #require(wire.partialFrame)
             #expect(rest.readableBytes == 4 && rest.storageCapacity < 100_000)
         }
     }

@@ -286,7 +286,7 @@ import WarrenMessagesModel
         try await withEndpoint(limits: limits, { _ in .hang }) { silent, server in
             try await withEndpoint({ _ in .json(Self.rabbit) }) { well, _ in
                 let found = try await RemoteEndpoint.firstOverview(of: [silent, well])
-                #expect(found.place == 1 && found.overview.productName == "RabbitMQ")
+                #expect(found.index == 1 && found.overview.productName == "RabbitMQ")
             }
             let error = await failure { () async throws(EndpointError) in
                 try await RemoteEndpoint.firstOverview(of: [silent])

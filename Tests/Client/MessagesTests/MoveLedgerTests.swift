@@ -13,10 +13,10 @@ struct MoveLedgerTests {
         var ledger: MoveLedger
         init(keeps: Bool, allowance: Int?) { ledger = MoveLedger(keeps: keeps, allowance: allowance) }
         var tally: MoveTally { ledger.tally }
-        func answer(_ number: UInt64, multiple: Bool, isConfirm: Bool) -> [Ack] {
-            ledger.answer(number, multiple: multiple, isConfirm: isConfirm)
+        func answer(_ number: UInt64, multiple: Bool, isAck: Bool) -> [Ack] {
+            ledger.recordConfirm(number, multiple: multiple, isAck: isAck)
         }
-        func comeBack(_ fingerprint: Int) -> Bool { ledger.comeBack(fingerprint: fingerprint) }
+        func comeBack(_ fingerprint: Int) -> Bool { ledger.recordReturn(fingerprint: fingerprint) }
         func deliveriesEnded() -> [Ack] { ledger.deliveriesEnded() }
     }
 
@@ -24,12 +24,12 @@ struct MoveLedgerTests {
     func inOrder() {
         let book = Book(keeps: false, allowance: nil)
         for tag in 1...5 { book.ledger.publish(UInt64(tag), fingerprint: tag) }
-        #expect(book.answer(2, multiple: false, isConfirm: true).isEmpty)
+        #expect(book.answer(2, multiple: false, isAck: true).isEmpty)
         #expect(book.tally.moved == 0 && book.ledger.unanswered == 4)
-        #expect(book.answer(1, multiple: false, isConfirm: true) == [Ack(tag: 2, multiple: true)])
-        #expect(book.answer(5, multiple: true, isConfirm: true) == [Ack(tag: 5, multiple: true)])
+        #expect(book.answer(1, multiple: false, isAck: true) == [Ack(tag: 2, multiple: true)])
+        #expect(book.answer(5, multiple: true, isAck: true) == [Ack(tag: 5, multiple: true)])
         #expect(book.tally.moved == 5 && book.ledger.unanswered == 0 && !book.ledger.holdsAny)
-        #expect(book.answer(9, multiple: true, isConfirm: true).isEmpty, "a number that was never given")
+        #expect(book.answer(9, multiple: true, isAck: true).isEmpty, "a number that was never given")
     }
 
     @Test("what is held is not acknowledged with the others")
@@ -39,7 +39,7 @@ struct MoveLedgerTests {
         book.ledger.hold(2, .unselected)
         book.ledger.publish(3, fingerprint: 3)
         #expect(
-            book.answer(2, multiple: true, isConfirm: true)
+            book.answer(2, multiple: true, isAck: true)
                 == [Ack(tag: 1, multiple: true), Ack(tag: 3, multiple: false)])
         #expect(book.ledger.holdsAny && book.tally.staying[.unselected] == 1 && book.tally.seen == 3)
     }
@@ -50,7 +50,7 @@ struct MoveLedgerTests {
         for tag in 1...3 { book.ledger.publish(UInt64(tag), fingerprint: tag) }
         #expect(book.comeBack(2))
         #expect(
-            book.answer(3, multiple: true, isConfirm: true)
+            book.answer(3, multiple: true, isAck: true)
                 == [Ack(tag: 1, multiple: true), Ack(tag: 3, multiple: false)])
         #expect(
             book.tally.moved == 2 && book.tally.staying[.unroutable] == 1 && book.ledger.holdsAny
@@ -61,10 +61,10 @@ struct MoveLedgerTests {
     func unknown() {
         let book = Book(keeps: false, allowance: nil)
         for tag in 1...3 { book.ledger.publish(UInt64(tag), fingerprint: tag) }
-        _ = book.answer(1, multiple: false, isConfirm: true)
+        _ = book.answer(1, multiple: false, isAck: true)
         #expect(!book.comeBack(9))
-        book.ledger.doubtUnanswered()
-        #expect(book.answer(3, multiple: true, isConfirm: true).isEmpty)
+        book.ledger.markUnconfirmedAsUnsure()
+        #expect(book.answer(3, multiple: true, isAck: true).isEmpty)
         #expect(book.tally.moved == 1 && book.tally.unsure == 2)
     }
 
@@ -72,7 +72,7 @@ struct MoveLedgerTests {
     func refused() {
         let book = Book(keeps: false, allowance: nil)
         book.ledger.publish(1, fingerprint: 1)
-        #expect(book.answer(1, multiple: false, isConfirm: false).isEmpty)
+        #expect(book.answer(1, multiple: false, isAck: false).isEmpty)
         #expect(book.ledger.isRefused && book.ledger.holdsAny && book.tally.moved == 0)
     }
 
@@ -81,7 +81,7 @@ struct MoveLedgerTests {
         let book = Book(keeps: false, allowance: nil)
         for tag in 1...3 { book.ledger.publish(UInt64(tag), fingerprint: tag) }
         book.ledger.holdAcknowledgements()
-        for number in 1...3 { #expect(book.answer(UInt64(number), multiple: false, isConfirm: true).isEmpty) }
+        for number in 1...3 { #expect(book.answer(UInt64(number), multiple: false, isAck: true).isEmpty) }
         #expect(book.ledger.unanswered == 0 && book.tally.moved == 0)
         #expect(book.deliveriesEnded() == [Ack(tag: 3, multiple: true)])
         #expect(book.tally.moved == 3)
@@ -91,7 +91,7 @@ struct MoveLedgerTests {
     func allowance() {
         let book = Book(keeps: false, allowance: 2)
         for tag in 1...4 { book.ledger.publish(UInt64(tag), fingerprint: tag) }
-        #expect(book.answer(4, multiple: true, isConfirm: true) == [Ack(tag: 2, multiple: true)])
+        #expect(book.answer(4, multiple: true, isAck: true) == [Ack(tag: 2, multiple: true)])
         #expect(book.deliveriesEnded() == [Ack(tag: 4, multiple: true)])
         #expect(book.tally.moved == 4)
     }
@@ -100,11 +100,11 @@ struct MoveLedgerTests {
     func behindUnanswered() {
         let book = Book(keeps: false, allowance: nil)
         for tag in 1...4 { book.ledger.publish(UInt64(tag), fingerprint: tag) }
-        for tag in 2...3 { #expect(book.answer(UInt64(tag), multiple: false, isConfirm: true).isEmpty) }
+        for tag in 2...3 { #expect(book.answer(UInt64(tag), multiple: false, isAck: true).isEmpty) }
         #expect(book.ledger.unsettled == 4)
         #expect(book.deliveriesEnded() == [Ack(tag: 2, multiple: false), Ack(tag: 3, multiple: false)])
         // The late confirm arrives.
-        #expect(book.answer(1, multiple: false, isConfirm: true) == [Ack(tag: 1, multiple: true)])
+        #expect(book.answer(1, multiple: false, isAck: true) == [Ack(tag: 1, multiple: true)])
         book.ledger.abandon()
         #expect(book.tally.moved == 3 && book.tally.unsure == 1)
     }
@@ -113,7 +113,7 @@ struct MoveLedgerTests {
     func copies() {
         let book = Book(keeps: true, allowance: nil)
         book.ledger.publish(1, fingerprint: 1)
-        #expect(book.answer(1, multiple: false, isConfirm: true).isEmpty)
+        #expect(book.answer(1, multiple: false, isAck: true).isEmpty)
         #expect(book.tally.moved == 1 && book.ledger.holdsAny)
     }
 
@@ -121,7 +121,7 @@ struct MoveLedgerTests {
     func abandoned() {
         let book = Book(keeps: false, allowance: nil)
         for tag in 1...3 { book.ledger.publish(UInt64(tag), fingerprint: tag) }
-        _ = book.answer(1, multiple: false, isConfirm: true)
+        _ = book.answer(1, multiple: false, isAck: true)
         _ = book.comeBack(3)
         book.ledger.abandon()
         #expect(book.tally.moved == 1 && book.tally.unsure == 1)

@@ -125,7 +125,7 @@ final class HeadlessConsole {
         for effect in state.update(event, at: client.now) {
             switch effect {
             case .reread(let ticket, let mutation):
-                let reading = await mutation.readAnew(endpoint)
+                let reading = await mutation.readConsequences(endpoint)
                 if case .failure(let error) = reading { failedReading = error }
                 await handle(.reread(ticket, reading))
             case .perform(let mutation) where mutation.words.verb == "read":

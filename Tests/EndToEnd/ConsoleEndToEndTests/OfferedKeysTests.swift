@@ -197,7 +197,7 @@ private struct Walk {
         // The Failover panel keeps its picture by itself, some time after a crash.
         let wasLive = headless.state.isLive
         headless.clearStatus()
-        let group = (action.standIn(headless.state) ?? action).group
+        let group = (action.substitute(headless.state) ?? action).group
         await headless.press([action.defaultKeys[0]])
         if let reason {
             #expect(headless.state.dialog == nil && headless.state.status?.text.contains(reason) == true, "\(what)")

@@ -96,7 +96,7 @@ struct TailTests {
         let large = String(repeating: "x", count: 1 << 20)
         try await publisher.publish([large] + (1..<1_000).map { "\($0)" }, to: "amq.topic", key: "order.eu")
         try await headless.wait(for: "every copy to be shown or counted as skipped") {
-            ($0.feed?.log.received ?? 0) + ($0.feed?.tail?.skipped ?? 0) == 1_000
+            ($0.feed?.log.receivedCount ?? 0) + ($0.feed?.tail?.skipped ?? 0) == 1_000
         }
         let rows = try #require(headless.state.feed).log.rows.map(\.message)
         #expect(

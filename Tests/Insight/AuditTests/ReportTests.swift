@@ -229,7 +229,7 @@ struct ReportTests {
              "bindings": [{"source": "x", "destination": "q", "destination_type": "queue", "routing_key": "\(pattern)"}]}
             """
         let auditor = Auditor(try survey(file))
-        #expect(auditor.queues(from: ObjectID(vhost: "/", name: "x"), key: key) == (matches ? ["q"] : []))
+        #expect(auditor.reachableQueues(from: ObjectID(vhost: "/", name: "x"), key: key) == (matches ? ["q"] : []))
     }
 
     @Test("ten times the queues and bindings take about ten times as long, also behind one dead-letter exchange", .long)

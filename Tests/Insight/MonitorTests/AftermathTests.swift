@@ -41,7 +41,7 @@ import WarrenManagementModel
                     now: now * 1_000, wallClock: now, nodes: nodes, events: events.filter { $0.at <= now * 1_000 }))
             var scene = Scene()
             change(&scene, time)
-            for reading in scene.readings { watch.take(reading, at: now) }
+            for reading in scene.readings { watch.record(reading, at: now) }
             state.aftermath = watch.evaluate(state, at: now)
         }
         return state.aftermath.text

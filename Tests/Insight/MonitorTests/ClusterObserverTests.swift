@@ -12,7 +12,7 @@ private struct Watcher {
 
     var isMailDurable = true
 
-    init() { observer.pace = 60_000 }
+    init() { observer.nodeListInterval = 60_000 }
 
     var log: ClusterLog { observer.log }
 

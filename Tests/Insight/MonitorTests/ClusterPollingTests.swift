@@ -88,16 +88,16 @@ func usualWatchList() {
         info("fast", "classic", rate: 900), info("slow", "quorum", rate: 5), info("a", "quorum", rate: 50),
         info("b", "quorum", rate: 50), info("c", "classic", rate: 10), info("d", "classic", rate: 20),
     ]
-    for _ in 0..<WatchList.settling { list.offer(Page(whole: queues), QueuePageRequest()) }
+    for _ in 0..<WatchList.settling { list.update(from: Page(whole: queues), QueuePageRequest()) }
     #expect(list.queues.map(\.name) == ["a", "b", "slow", "fast", "d"])
     queues[4].messageStats?.publish = Measured(1, rate: 9_000)
-    list.offer(Page(whole: queues), QueuePageRequest())
+    list.update(from: Page(whole: queues), QueuePageRequest())
     #expect(list.queues.map(\.name) == ["a", "b", "slow", "fast", "d"])
     queues.removeAll { $0.name == "a" }
     // A filtered list does not prove that a missing queue is gone.
-    list.offer(Page(whole: queues), QueuePageRequest(vhost: "/"))
+    list.update(from: Page(whole: queues), QueuePageRequest(vhost: "/"))
     #expect(list.queues.map(\.name) == ["a", "b", "slow", "fast", "d"])
-    list.offer(Page(whole: queues), QueuePageRequest())
+    list.update(from: Page(whole: queues), QueuePageRequest())
     #expect(list.queues.map(\.name) == ["b", "slow", "fast", "d", "c"])
     list.choose((0..<20).map { QueueID(vhost: "/", name: "q\($0)") })
     #expect(list.queues.count == ClusterTimeline.watchedMax)
@@ -125,7 +125,7 @@ private func twelve(electing leader: String? = nil) -> [QueueInfo] {
 func hitQueuesFirst() {
     var list = WatchList()
     func offer(_ queues: [QueueInfo], down: Set<String> = []) {
-        list.offer(Page(whole: queues), QueuePageRequest())
+        list.update(from: Page(whole: queues), QueuePageRequest())
         list.findAffected(queues, down: down)
     }
     offer(twelve())
@@ -156,7 +156,7 @@ func electionStaysWatched() {
     }
     var list = WatchList()
     list.probed = (1...3).map { QueueID(vhost: "/", name: "probe.\($0)") }
-    list.offer(Page(whole: queues(orders: "running", others: "running")), QueuePageRequest())
+    list.update(from: Page(whole: queues(orders: "running", others: "running")), QueuePageRequest())
     let before = Set(list.queues)
     #expect(before.contains(QueueID(vhost: "/", name: "orders")))
     // RabbitMQ 4.3.6 lists a quorum queue as down for a moment, and the classic ones until after their node is back.
@@ -172,7 +172,7 @@ func electionStaysWatched() {
 @Test("what a person added stays on the watch list whatever is hit, and what was taken away does not come back")
 func chosenByHandStays() {
     var list = WatchList()
-    list.offer(Page(whole: twelve()), QueuePageRequest())
+    list.update(from: Page(whole: twelve()), QueuePageRequest())
     let idle = twelve().map(\.id).filter { !list.queues.contains($0) }
     list.choose(list.queues + idle)
     #expect(list.queues.count == 10 && idle.allSatisfy(list.queues.contains))
@@ -199,7 +199,7 @@ func idleWatched() {
         let queues = ["a", "b", "c", "d", "e", "f", "g"].enumerated().map { place, name in
             info(name, name == "g" ? "quorum" : "classic", rate: rates[place])
         }
-        list.offer(Page(whole: queues), QueuePageRequest())
+        list.update(from: Page(whole: queues), QueuePageRequest())
     }
     var list = WatchList(places: 5)
     offer([nil, nil, nil, nil, nil, nil, nil], to: &list)
@@ -231,18 +231,18 @@ func watchedBesideReplicated() {
             ])
     }
     var list = WatchList(places: 5)
-    list.offer(queues(areRatesKnown: false), QueuePageRequest())
-    list.offer(queues(areRatesKnown: true), QueuePageRequest())
+    list.update(from: queues(areRatesKnown: false), QueuePageRequest())
+    list.update(from: queues(areRatesKnown: true), QueuePageRequest())
     #expect(list.queues.map(\.name) == ["wide1", "wide2", "wide3", "wide4", "invoices"])
     // The node of "invoices" is down: the queue must stay watched.
     var hurt = queues(areRatesKnown: true)
     hurt.items[6].messageStats = nil
-    list.offer(hurt, QueuePageRequest())
+    list.update(from: hurt, QueuePageRequest())
     #expect(list.queues.map(\.name) == ["wide1", "wide2", "wide3", "wide4", "invoices"])
     var few = queues(areRatesKnown: true)
     few.items.removeAll { ["wide3", "wide4", "wide5"].contains($0.name) }
     list = WatchList(places: 5)
-    list.offer(few, QueuePageRequest())
+    list.update(from: few, QueuePageRequest())
     #expect(list.queues.map(\.name) == ["wide1", "wide2", "invoices", "mail", "audit"])
 }
 
@@ -269,16 +269,16 @@ func silentWatched() {
         return recording
     }
     var list = WatchList(places: 5)
-    for _ in 0..<10 { list.offer(page, QueuePageRequest()) }
+    for _ in 0..<10 { list.update(from: page, QueuePageRequest()) }
     #expect(list.queues.map(\.name) == ["audit", "q1", "q2", "q3", "q4"])
-    list.learn(recording(4_000))
-    list.offer(page, QueuePageRequest())
+    list.findSilentQueues(in: recording(4_000))
+    list.update(from: page, QueuePageRequest())
     #expect(list.queues.map(\.name).contains("audit"))
-    list.learn(recording(6_000))
-    list.offer(page, QueuePageRequest())
+    list.findSilentQueues(in: recording(6_000))
+    list.update(from: page, QueuePageRequest())
     #expect(list.queues.map(\.name) == ["q1", "q2", "q3", "q4", "mail"])
     // No other queue is left: a queue without confirms is better than none.
-    list.offer(Page(whole: Array(infos.dropLast())), QueuePageRequest())
+    list.update(from: Page(whole: Array(infos.dropLast())), QueuePageRequest())
     #expect(list.queues.map(\.name) == ["q1", "q2", "q3", "q4", "audit"])
 }
 
@@ -293,8 +293,8 @@ func forgottenQueues() {
             queue.messageStats?.publish = Measured(1, rate: 1)
             return queue
         }
-        list.offer(
-            Page(items: queues, page: page, pageSize: 1_000, filteredCount: 50_000, totalCount: 50_000),
+        list.update(
+            from: Page(items: queues, page: page, pageSize: 1_000, filteredCount: 50_000, totalCount: 50_000),
             QueuePageRequest(page: page))
         list.findAffected(queues, down: [])
         #expect(list.rememberedCount <= WatchList.maxRemembered + 2_000)

@@ -122,7 +122,7 @@ func watchedQueuesCoverAllNodes() {
         return queue
     }
     var list = WatchList()
-    list.offer(Page(whole: busy + [.placed("quiet", .quorum, on: ["c", "d", "e"])]), QueuePageRequest())
+    list.update(from: Page(whole: busy + [.placed("quiet", .quorum, on: ["c", "d", "e"])]), QueuePageRequest())
     #expect(list.queues.count == ClusterTimeline.watchedMax && list.queues.contains { $0.name == "quiet" })
 }
 

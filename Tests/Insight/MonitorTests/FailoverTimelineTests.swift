@@ -253,7 +253,7 @@ func follow() throws {
     answer.queues[2] = Fixture.confirms(
         "mail", "classic", silent: 10_000...18_000, leader: "warren2", members: ["warren2"], from: 11_000, now: 20_000)
     live.merge(answer)
-    kept.follow(live)
+    kept.catchUp(with: live)
     let now = try #require(kept.queues[2].track)
     #expect(now.start == track.start && now.buckets.starts(with: track.buckets))
     #expect(now.sum(from: 12_000, to: 18_000) == 0 && now.sum(from: 18_020, to: 18_030) == 8)
@@ -272,7 +272,7 @@ func followForLong() {
             "mail", "classic", silent: 10_000...(end - 10_000), leader: "warren2", members: ["warren2"],
             from: now - 9_000, now: now)
         live.merge(answer)
-        kept.follow(live)
+        kept.catchUp(with: live)
     }
     #expect(kept.queues.allSatisfy { $0.track?.end ?? 0 < 12_000 + 2 * ClusterLog.span })
     #expect(FailoverTimeline(kept, width: 43).queues[2].outage == .ended(from: 9_990, to: end - 9_990))

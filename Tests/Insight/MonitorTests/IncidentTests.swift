@@ -266,9 +266,9 @@ func heldLists() throws {
         (0..<100).lazy.map { SimulatedConsole(seed: $0) }.first { console in
             var console = console
             console.run(until: console.history.end)
-            return !console.sentWhileHeld.isEmpty && !console.core.cluster.precautions.holdsLists
+            return !console.sentWhileHeld.isEmpty && !console.core.cluster.precautions.suspendsLists
         })
-    while console.sentWhileHeld.isEmpty || console.core.cluster.precautions.holdsLists {
+    while console.sentWhileHeld.isEmpty || console.core.cluster.precautions.suspendsLists {
         console.run(until: console.now + 60, events: 1)
     }
     #expect(console.sentWhileHeld.subtracting([.capabilities]) == [.nodes])

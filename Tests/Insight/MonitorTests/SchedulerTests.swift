@@ -49,7 +49,7 @@ import WarrenManagementModel
         ]
         func sent(beside others: Int, after seconds: Int = 0) -> Int {
             var scheduler = Scheduler()
-            scheduler.need(urgent + lists, at: .zero)
+            scheduler.setNeeds(urgent + lists, at: .zero)
             return scheduler.dispatch(at: .seconds(seconds), beside: others) { _ in true }.count
         }
         #expect([sent(beside: 0), sent(beside: 5), sent(beside: 20)] == [4, 3, 2])

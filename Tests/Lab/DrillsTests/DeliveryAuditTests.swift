@@ -35,7 +35,7 @@ struct DeliveryAuditTests {
         audit.countOverdue(at: 1_000_000)
         audit.close()
         #expect(audit.counts == DeliveryAudit.Counts(confirmed: 200))
-        #expect(audit.awaited == 0)
+        #expect(audit.undeliveredCount == 0)
     }
 
     @Test("a gap is lost once somebody has listened for so long since its confirm, and not before")
@@ -46,9 +46,9 @@ struct DeliveryAuditTests {
         receive(1...4, &audit)
         receive(7...10, &audit)
         audit.countOverdue(at: 1000 + DeliveryAudit.patience - 1)
-        #expect(audit.counts.lost == 0 && audit.awaited == 2)
+        #expect(audit.counts.lost == 0 && audit.undeliveredCount == 2)
         audit.countOverdue(at: 1000 + DeliveryAudit.patience)
-        #expect(audit.counts.lost == 2 && audit.awaited == 0)
+        #expect(audit.counts.lost == 2 && audit.undeliveredCount == 0)
         // A message that arrives late no longer counts as lost.
         receive(5...5, &audit)
         #expect(audit.counts == DeliveryAudit.Counts(confirmed: 10, lost: 1))
@@ -70,7 +70,7 @@ struct DeliveryAuditTests {
             audit.countOverdue(at: now + 4_000)
             #expect(audit.counts.lost == 0)
         }
-        #expect(audit.awaited == 0)
+        #expect(audit.undeliveredCount == 0)
     }
 
     @Test("time in which nobody listens does not count")
@@ -162,7 +162,7 @@ struct DeliveryAuditTests {
         audit.settled(through: 2, by: 0, isConfirmed: true, at: 0)
         publish(2, &audit, at: 0)
         receive(2...3, &audit)
-        #expect(audit.awaited == 1)
+        #expect(audit.undeliveredCount == 1)
         audit.close()
         #expect(audit.counts == DeliveryAudit.Counts(confirmed: 4, lost: 1))
     }
@@ -204,9 +204,9 @@ struct DeliveryAuditTests {
         var audit = DeliveryAudit(publishers: 1, ledger: ledger)
         audit.attached(at: 0)
         publish(110, &audit, at: 0)
-        #expect(audit.awaited == 100)
+        #expect(audit.undeliveredCount == 100)
         receive(1...10, &audit)
-        #expect(audit.counts.duplicated == 0 && audit.awaited == 100)
+        #expect(audit.counts.duplicated == 0 && audit.undeliveredCount == 100)
         receive(110...110, &audit)
         audit.countOverdue(at: DeliveryAudit.patience)
         #expect(audit.counts == DeliveryAudit.Counts(confirmed: 110, lost: 99))

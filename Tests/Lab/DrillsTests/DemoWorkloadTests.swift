@@ -168,7 +168,7 @@ struct DemoWorkloadTests {
             let number = audit.published(by: 0)
             audit.settled(number, by: 0, isConfirmed: true, at: 0)
         }
-        #expect(workload.ledger.awaited == 1)
+        #expect(workload.ledger.undeliveredCount == 1)
         _ = try await endpoint.purgeQueue(vhost: "/", name: "mail")
         workload.ledger.close()
         #expect(workload.counts.confirmed == 1 && workload.counts.lost == 0)

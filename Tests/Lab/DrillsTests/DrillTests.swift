@@ -166,7 +166,7 @@ struct DrillTests {
 
         func crash(_ node: DrillNode) async throws {
             if try await endpoint.nodes().allSatisfy({ $0.running == true }) {
-                let thief = try await DrillClient(DrillNode(place: 0, name: "", uri: uri))
+                let thief = try await DrillClient(DrillNode(index: 0, name: "", uri: uri))
                 try await thief.consume(try await endpoint.everyQueue(vhost: nil)[0].name, acks: .automatic)
                 _ = try await thief.takeDeliveries(atLeast: 100, waitingFor: "the loot")
                 await thief.close()

@@ -255,7 +255,7 @@ private struct RunningDemoClient {
         let (channels, continuation) = AsyncStream.makeStream(of: Void.self)
         givenUpChannels = channels
         task = Task {
-            await line.keep { channel, eventLoop, ending in
+            await line.runRepeatedly { channel, eventLoop, ending in
                 defer { continuation.yield() }
                 try await work(channel, eventLoop, ending)
             }

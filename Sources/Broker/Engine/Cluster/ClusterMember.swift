@@ -187,7 +187,7 @@ final class ClusterMember {
         metadata.peerUp(peer)
         node.quorum.peerUp(peer)
         node.clientCounts.peerUp()
-        node.rollForward.noteAll()
+        node.rollForward.scheduleAll()
         downNodeChecks.removeAll { $0.peer == peer }
         upHomes.removeAll { $0.node == peer }
         upHomes.append(QueueHome(node: peer, incarnation: incarnation))
@@ -230,7 +230,7 @@ final class ClusterMember {
     }
 
     /// Sends the remaining frames when the node stops.
-    func sendLast() {
+    func flushBeforeStop() {
         sendRelayed()
         // The mirrors have been sent the last dead letters, so they can drop the messages that were dead-lettered.
         mirrors.nodeStops()
@@ -309,7 +309,7 @@ final class ClusterMember {
         guard isServing else { return }
         isServing = false
         node.report(.serves(false))
-        node.dismissClients()
+        node.closeClientConnections()
     }
 
     // MARK: Nodes that are down
@@ -329,7 +329,7 @@ final class ClusterMember {
             let peer = downNodeChecks[place].peer
             let isReachableByOthers = upHomes.contains { upNodesByPeer[$0.node, default: []].contains(peer) }
             guard !isReachableByOthers, let home = node.lastTransientHome(on: peer) else { continue }
-            metadata.proposeEnd(of: home)
+            metadata.proposeNodeDown(home)
         }
     }
 
@@ -341,7 +341,7 @@ final class ClusterMember {
         if !isServing { node.policyRollout.finish(in: node) }
         node.joinQuorumQueues()
         metadata.hasLostData = false
-        if metadata.replica.areOthersLost { metadata.replica.othersAreTold() }
+        if metadata.replica.areOthersLost { metadata.replica.clearOthersLost() }
         guard !isServing, hasMajority else { return }
         isServing = true
         hasServed = true
@@ -349,7 +349,7 @@ final class ClusterMember {
         node.restartLifetimes()
         restoreRecoveredMessages()
         mirrors.caughtUp()
-        node.rollForward.noteAll()
+        node.rollForward.scheduleAll()
         node.store.space.reclaimAfterStart()
     }
 

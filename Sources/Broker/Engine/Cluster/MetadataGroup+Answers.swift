@@ -16,15 +16,15 @@ extension MetadataGroup {
 
     /// Answers a request once all nodes that serve clients have applied the metadata up to an index. Answers keep their
     /// order.
-    func tell(_ origin: Origin, _ answer: NodeAnswer, onceAppliedTo index: UInt64) {
+    func sendAnswer(to origin: Origin, _ answer: NodeAnswer, onceAppliedTo index: UInt64) {
         let deadline = node.now.nanoseconds + Limits.pendingAnswerMilliseconds * 1_000_000
         pendingAnswers.append(PendingAnswer(origin: origin, answer: answer, index: index, limit: deadline))
         sendReadyAnswers()
     }
 
     /// Answers a request that has changed nothing, after the answers before it.
-    func tell(_ origin: Origin, _ answer: NodeAnswer) {
-        tell(origin, answer, onceAppliedTo: pendingAnswers.last?.index ?? 0)
+    func sendAnswer(to origin: Origin, _ answer: NodeAnswer) {
+        sendAnswer(to: origin, answer, onceAppliedTo: pendingAnswers.last?.index ?? 0)
     }
 
     /// Records that another node serves clients and has applied the metadata up to `index`.
@@ -49,7 +49,7 @@ extension MetadataGroup {
 
     /// Once the oldest pending answer has timed out, stops waiting for the nodes that have not applied its change.
     /// Answers wait for such a node again after it has reported a new index.
-    func stopWaiting() {
+    func stopWaitingForSlowPeers() {
         guard let oldestAnswer = pendingAnswers.first, oldestAnswer.limit <= node.now.nanoseconds else { return }
         // order-free: each node is kept or dropped independently.
         appliedByPeers = appliedByPeers.filter { $0.value >= oldestAnswer.index }

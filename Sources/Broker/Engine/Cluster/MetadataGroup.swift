@@ -8,7 +8,7 @@ internal import WarrenRaft
 ///
 /// A node sends each proposal to the leader, and again to each new leader, until the node has applied the proposal or
 /// the proposal times out. `AppliedProposals` makes sure that a proposal is applied only once. The proposing node
-/// answers its client when all nodes have applied the proposal; see `tell`.
+/// answers its client when all nodes have applied the proposal; see `sendAnswer`.
 final class MetadataGroup: ReplicatedMachine {
     /// A proposal of this node that has not been applied here yet.
     struct Outstanding {
@@ -73,7 +73,7 @@ final class MetadataGroup: ReplicatedMachine {
 
     /// Restarts the member from its records in the journal; throws if they are incomplete.
     func restart(_ stored: StoredGroup) throws(GroupUnreadable) {
-        guard !stored.isLost else { return lose(areOthersLost: stored.areOthersLost) }
+        guard !stored.isLost else { return markLost(areOthersLost: stored.areOthersLost) }
         let initialMembership = stored.isNewcomer ? .none : Self.voters(configuration)
         let state = try stored.state(beginning: initialMembership)
         if let (_, bytes) = stored.snapshot, (try? restore(bytes)) == nil {
@@ -86,10 +86,10 @@ final class MetadataGroup: ReplicatedMachine {
 
     /// Marks this node's member as having lost its data, after which it waits for the leader to replace it.
     /// `areOthersLost` says that the members of the node's other groups may have lost data too.
-    func lose(areOthersLost: Bool) {
+    func markLost(areOthersLost: Bool) {
         join(StoredState(snapshot: .beginning(.none)), floor: node.store.journal.segment)
         replica.areOthersLost = areOthersLost
-        replica.lose()
+        replica.markLost()
     }
 
     /// Starts a new, empty member here, with the identity that the leader has chosen.
@@ -127,7 +127,7 @@ final class MetadataGroup: ReplicatedMachine {
         var change = proposal.change
         if case .declareQueue(let host, let name, var settings) = change {
             settings.home = member.home(of: settings, in: node)
-            settings.mirrors = member.mirrors.beginning(settings, name, in: host)
+            settings.mirrors = member.mirrors.initialMirrors(for: settings, named: name, in: host)
             if settings.isQuorum {
                 settings.members = node.quorumMembers(settings, in: configuration)
                 settings.home = member.firstLeader(of: settings, in: node)
@@ -138,7 +138,7 @@ final class MetadataGroup: ReplicatedMachine {
     }
 
     /// Proposes that a node is down. Unlike `nodeStarted`, this proposal times out, because the node may come back.
-    func proposeEnd(of home: QueueHome) {
+    func proposeNodeDown(_ home: QueueHome) {
         propose(.nodeDown(home), from: .check, purpose: "note that node \(home.node) is down")
     }
 
@@ -149,7 +149,7 @@ final class MetadataGroup: ReplicatedMachine {
     }
 
     /// Whether the deletion of an unused queue is proposed and not applied yet.
-    func isEndProposed(ofUnused queue: UInt64) -> Bool { outstanding.contains { $0.unused == queue } }
+    func isDeletionProposed(ofUnused queue: UInt64) -> Bool { outstanding.contains { $0.unused == queue } }
 
     private func propose(
         _ command: MetadataCommand, from origin: Origin, purpose: String, unused: UInt64? = nil
@@ -230,7 +230,7 @@ final class MetadataGroup: ReplicatedMachine {
         guard !failedProposals.isEmpty else { return }
         outstanding.removeAll(where: shouldFail)
         for proposal in failedProposals {
-            tell(proposal.origin, .failed(.metadataTimeout(proposal.purpose, node.configuration.name)))
+            sendAnswer(to: proposal.origin, .failed(.metadataTimeout(proposal.purpose, node.configuration.name)))
         }
     }
 
@@ -276,7 +276,7 @@ final class MetadataGroup: ReplicatedMachine {
 
     /// Times out old proposals, and wakes the replica if other proposals are due to be sent again.
     func advance() {
-        stopWaiting()
+        stopWaitingForSlowPeers()
         guard !outstanding.isEmpty else { return }
         failTimedOutProposals()
         if let due = nextDeadline, due <= node.now.nanoseconds { replica.wake() }
@@ -311,25 +311,25 @@ final class MetadataGroup: ReplicatedMachine {
         if case .change(.bind) = command, case .channel(let reference) = origin {
             bindingChannel = node.channel(reference)
         }
-        bindingChannel?.bound()
-        tell(origin, answer, onceAppliedTo: index)
-        bindingChannel?.replay()
+        bindingChannel?.bindWasApplied()
+        sendAnswer(to: origin, answer, onceAppliedTo: index)
+        bindingChannel?.handleHeldFrames()
     }
 
     private func apply(_ command: MetadataCommand, of proposal: MetadataProposal, at index: UInt64) -> NodeAnswer {
-        defer { node.forgetCascade() }
+        defer { node.clearDeletedExchanges() }
         switch command {
         case .change(let change):
             return node.apply(change, index: index)
         case .nodeStarted(let up, let hasLostData):
             let startedHome = QueueHome(node: proposal.node, incarnation: proposal.incarnation)
             node.mirrorsStarted(on: startedHome, up: up, hasLostData: hasLostData, at: index)
-            node.removeLost(of: proposal.node, before: proposal.incarnation)
+            node.removeTransientQueues(of: proposal.node, before: proposal.incarnation)
             node.policyRollout.endImports(of: proposal.node)
             return .done
         case .nodeDown(let home):
             node.mirrorsEnded(on: home, at: index)
-            node.removeLost(of: home.node, before: home.incarnation &+ 1)
+            node.removeTransientQueues(of: home.node, before: home.incarnation &+ 1)
             return .done
         case .mirrors(let changes):
             for change in changes { node.apply(change, at: index) }
@@ -347,7 +347,7 @@ final class MetadataGroup: ReplicatedMachine {
     func leaderChanged() {
         if replica.group.leader == nil { leaderlessSince = node.now.nanoseconds }
         record(replica.group.leader, term: replica.group.term)
-        node.cluster?.mirrors.review()
+        node.cluster?.mirrors.scheduleReview()
         resendProposals()
     }
 
@@ -376,7 +376,7 @@ final class MetadataGroup: ReplicatedMachine {
     func install(_ snapshot: [UInt8]) throws(SnapshotUnreadable) {
         try restore(snapshot)
         // The snapshot may contain the start of a node whose mirrors can now take over.
-        node.cluster?.mirrors.review()
+        node.cluster?.mirrors.scheduleReview()
         failProposalsInSnapshot()
     }
 

@@ -173,7 +173,7 @@ extension Node {
         // order-free: `mirrorings` is an array.
         for (id, mirroring) in snapshot.mirrorings { queue(id: id)?.mirroringChanged(to: mirroring) }
         topology.invalidateRoutes()
-        forgetCascade()
+        clearDeletedExchanges()
     }
 
     /// Removes the vhosts, policies, queues, exchanges and bindings that a snapshot does not have.
@@ -219,7 +219,7 @@ extension Node {
 
     /// Forgets which exchanges were deleted with their last binding. Only a single node journals these deletions. In a
     /// cluster, replaying the log repeats them.
-    func forgetCascade() {
+    func clearDeletedExchanges() {
         // order-free: every list is emptied.
         for host in topology.virtualHosts.values where !host.deletedExchanges.isEmpty { host.deletedExchanges = [] }
     }

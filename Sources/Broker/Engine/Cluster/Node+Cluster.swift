@@ -63,7 +63,7 @@ extension Node {
 
     /// Closes all client connections and fails the control plane's open requests. Clients get the same error as from a
     /// RabbitMQ node that pauses (`rabbit_reader`: connections end when the application stops).
-    func dismissClients() {
+    func closeClientConnections() {
         for connection in sortedConnections {
             connection.fail(.brokerStops)
             noteDirty(connection)
@@ -101,7 +101,7 @@ extension Node {
 
     /// Removes the transient queues of a node's earlier incarnations, after the node has gone down or restarted
     /// (RabbitMQ, "Clustering": transient queues are deleted with their node).
-    func removeLost(of node: UInt32, before incarnation: UInt64) {
+    func removeTransientQueues(of node: UInt32, before incarnation: UInt64) {
         for host in topology.sortedVirtualHosts {
             for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) where !queue.isDurable {
                 guard let home = queue.home, home.node == node, home.incarnation < incarnation

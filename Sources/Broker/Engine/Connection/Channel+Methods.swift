@@ -142,7 +142,7 @@ extension Channel {
         if transaction == nil {
             transaction = Transaction()
             // The channel's counterparts on other nodes must commit too, because `tx.commit-ok` waits for them.
-            for relay in connection.sortedRelays where relay.known(reference) != nil {
+            for relay in connection.sortedRelays where relay.existingChannel(for: reference) != nil {
                 _ = relay.channel(for: self)
             }
         }

@@ -35,10 +35,10 @@ extension Channel {
     /// Settles all deliveries up to the tag `limit`. A client may hold millions, so the work is split into slices.
     func settleAll(upTo limit: UInt64, _ settlement: Settlement, recovering: Recovery = .none) {
         waiting = nil
-        for _ in 0..<node.slice(Limits.sliceEntries) {
+        for _ in 0..<node.sliceLimit(Limits.sliceEntries) {
             if settlement == .discard, node.deadLetters.isTickFull { break }
             guard let tag = unacked.firstHeld(upTo: limit) else {
-                if recovering == .answered { conclude(.recoverOK) }
+                if recovering == .answered { sendLateReply(.recoverOK) }
                 return
             }
             if transaction != nil, recovering == .none {
@@ -51,7 +51,7 @@ extension Channel {
         // Remember the decision, so that the remaining deliveries are still settled if the channel ends before the next
         // slice.
         if transaction == nil, recovering == .none { unacked.decided = (limit, settlement) }
-        node.later(.settle(reference))
+        node.scheduleTask(.settle(reference))
     }
 
     /// The next slice of `settleAll`.
@@ -59,7 +59,7 @@ extension Channel {
         guard case .settling(let limit, let settlement, let recovering)? = waiting else { return }
         unacked.decided = nil
         settleAll(upTo: limit, settlement, recovering: recovering)
-        if waiting == nil { replay() }
+        if waiting == nil { handleHeldFrames() }
     }
 
     /// Notes that a settlement had no effect because the queue's leader was lost or has changed. The message is then
@@ -72,11 +72,11 @@ extension Channel {
     func apply(_ settlement: Settlement, to delivery: UnackedDelivery) {
         let tookEffect = delivery.queue.takeUnretainedValue().forward(settlement, of: delivery, on: self)
         if !tookEffect { noteLostSettlement(settlement) }
-        conclude(settlement, of: delivery)
+        finishSettlement(settlement, of: delivery)
     }
 
     /// Updates credit and counters after a settlement. The caller is responsible for informing the delivery's queue.
-    func conclude(_ settlement: Settlement, of delivery: UnackedDelivery) {
+    func finishSettlement(_ settlement: Settlement, of delivery: UnackedDelivery) {
         let queue = delivery.queue.takeUnretainedValue()
         if let consumer = delivery.consumer?.takeUnretainedValue() {
             returnCredit(for: delivery, to: consumer, of: queue)
@@ -130,7 +130,9 @@ extension Channel {
     func limitChannel(to count: Int) {
         channelPrefetch = count
         for relay in connection.sortedRelays {
-            if let relayChannel = relay.known(reference) { relay.limit(relayChannel, to: count) }
+            if let relayChannel = relay.existingChannel(for: reference) {
+                relay.setChannelPrefetch(on: relayChannel, to: count)
+            }
         }
         resumeConsumers()
     }

@@ -62,7 +62,7 @@ final class Channel {
     /// The reply to a method that took several ticks and finished while a long body was being sent.
     private var heldReply: LateReply?
     /// A commit that waits until the long body of a returned message has gone out.
-    var heldEnd: TransactionEnd?
+    var heldCommit: TransactionEnd?
     /// The `channel.close` to send once the long body that is going out is complete.
     private var heldClose: ChannelClose?
     @exclusivity(unchecked) var confirms = Confirms()
@@ -150,7 +150,7 @@ final class Channel {
             connection.sendingBodies.removeAll { $0 === self }
             bodySent()
         } else if waiting == nil {
-            replay()
+            handleHeldFrames()
         }
     }
 
@@ -213,8 +213,9 @@ final class Channel {
     }
 
     /// Handles the frames that were held back, until the channel is suspended again.
-    func replay() {
-        // Handling a held frame may call `replay` recursively. The outer call then goes on with the next frame.
+    func handleHeldFrames() {
+        // Handling a held frame may call `handleHeldFrames` recursively. The outer call then goes on with the next
+        // frame.
         guard !isReplaying else { return }
         isReplaying = true
         defer { isReplaying = false }
@@ -234,7 +235,7 @@ final class Channel {
         if phase == .ended { dropHeldFrames() }
         freeHandledFrames()
         if connection.heldBackBytes < Limits.heldBackResumeBytes { connection.resumeReading() }
-        connection.checkQuiet()
+        connection.finishCloseIfIdle()
     }
 
     /// Frees the held-back frames that have been handled, if they are all of them or take a lot of memory.
@@ -299,7 +300,7 @@ final class Channel {
 
     /// Called when a requested binding has been applied. The reply waits for the disk, but the channel handles further
     /// binds meanwhile, so that they can share one disk write.
-    func bound() {
+    func bindWasApplied() {
         guard case .request(let method, noWait: false)? = waiting else { return }
         unansweredBinds.append(method)
         waiting = nil
@@ -323,7 +324,7 @@ final class Channel {
         } else {
             reply(to: method, answer, noWait: isNoWait)
         }
-        replay()
+        handleHeldFrames()
     }
 
     /// Removes and returns the oldest request that has not been answered.
@@ -336,7 +337,7 @@ final class Channel {
 
     /// Answers now, or after the long body that is going out: no other frame of the channel may come between those of a
     /// content (AMQP 0-9-1 §4.2.6).
-    func conclude(_ reply: LateReply) {
+    func sendLateReply(_ reply: LateReply) {
         guard sending == nil else {
             heldReply = reply
             return
@@ -362,13 +363,13 @@ final class Channel {
         sendCancelNotices()
         if let reply = heldReply {
             heldReply = nil
-            conclude(reply)
+            sendLateReply(reply)
         }
-        if let end = heldEnd {
-            heldEnd = nil
-            node.later(.endTransaction(end))
+        if let end = heldCommit {
+            heldCommit = nil
+            node.scheduleTask(.endTransaction(end))
         } else if heldAnswers.isEmpty, waiting == nil {
-            replay()
+            handleHeldFrames()
         }
         handleHeldAnswers()
         for consumer in consumers.all { consumer.queue.resume(consumer) }
@@ -444,13 +445,13 @@ final class Channel {
         // No other frame of the channel may come between those of a content (AMQP 0-9-1 §4.2.6).
         if sending == nil { sendClose(close) } else { heldClose = close }
         // If the client has asked to close the connection, this channel may have been the last one delaying that.
-        connection.checkQuiet()
+        connection.finishCloseIfIdle()
     }
 
     private func sendClose(_ close: ChannelClose) {
         connection.send(close, on: number)
         // The channel may have been suspended. Handle its held frames, or `channel.close-ok` waits behind them.
-        if handledBytes < heldFrames.count { replay() }
+        if handledBytes < heldFrames.count { handleHeldFrames() }
     }
 
     /// Ends the channel because the client or the connection has closed it.
@@ -483,7 +484,7 @@ final class Channel {
             }
         }
         runningCommit?.channelEnds(unacked, in: node)
-        giveBack(exceptPending: runningCommit != nil)
+        cancelConsumersAndRequeue(exceptPending: runningCommit != nil)
         node.quorum.channelEnded(reference)
         if let assembly { assembly.abandon(in: node) }
         assembly = nil
@@ -496,11 +497,11 @@ final class Channel {
 
     private func abandonTransaction() {
         // A commit that has begun continues without its channel, so that it stays atomic.
-        if let end = heldEnd { node.later(.endTransaction(end)) }
-        heldEnd = nil
+        if let end = heldCommit { node.scheduleTask(.endTransaction(end)) }
+        heldCommit = nil
         // Roll back the open transaction, unless it has no publishes to discard.
         if let transaction, !transaction.publishes.isEmpty {
-            node.later(.endTransaction(TransactionEnd(transaction, isCommit: false, of: reference)))
+            node.scheduleTask(.endTransaction(TransactionEnd(transaction, isCommit: false, of: reference)))
         }
         transaction = nil
     }
@@ -518,10 +519,10 @@ final class Channel {
     }
 
     /// Ends the consumers, and gives the unacknowledged deliveries back to their queues.
-    func giveBack(exceptPending: Bool = false) {
+    func cancelConsumersAndRequeue(exceptPending: Bool = false) {
         let activeConsumers = consumers.all
         node.cancel(activeConsumers)
-        node.giveBack(&unacked, keeping: activeConsumers + cancelledConsumers.all, exceptPending: exceptPending)
+        node.requeue(&unacked, keeping: activeConsumers + cancelledConsumers.all, exceptPending: exceptPending)
         consumers.removeAll()
         consumersByTag.removeAll()
         replyQueue = nil

@@ -97,7 +97,7 @@ extension Connection {
         case .method:
             switch try decode(frame.payload) {
             case .connectionClose:
-                closeWhenQuiet()
+                closeWhenIdle()
             case .connectionCloseOK:
                 close()
             case .connectionUpdateSecret:
@@ -133,7 +133,8 @@ extension Connection {
 
     /// Refuses a login, after a delay that grows with each failure.
     func refuse(_ name: String, mechanism: String) {
-        let delayMilliseconds = node.failedLogins.note(name, from: address, at: node.now.nanoseconds / 1_000_000)
+        let delayMilliseconds = node.failedLogins.recordFailure(
+            of: name, from: address, at: node.now.nanoseconds / 1_000_000)
         let exception = ProtocolException(
             .accessRefused,
             "Login was refused using authentication mechanism \(mechanism). For details see the broker logfile.")
@@ -243,7 +244,7 @@ extension Connection {
             return checkHandshakeTimeout(at: now)
         }
         // If the client has asked to close and `closeDeadline` has passed, complete the close now.
-        checkQuiet()
+        finishCloseIfIdle()
         guard phase == .open else { return nil }
         let pendingCloseDeadline = closeDeadline.flatMap { $0 > now ? $0 : nil }
         guard heartbeatSeconds > 0 else { return pendingCloseDeadline }

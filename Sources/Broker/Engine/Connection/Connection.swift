@@ -309,17 +309,17 @@ package final class Connection {
 
     /// Closes the connection once its channels have handled the frames that they hold back. Long bodies to the client
     /// are cut off.
-    func closeWhenQuiet() {
+    func closeWhenIdle() {
         isCloseAsked = true
         closeDeadline = closeDeadline ?? node.now.advanced(milliseconds: Limits.handshakeSeconds * 1000)
         for channel in sortedChannels { channel.finishBeforeClose() }
-        checkQuiet()
+        finishCloseIfIdle()
         if phase == .open { node.watch(self) }
     }
 
     /// Completes a close that the client asked for, once no channel has work left. After `closeDeadline`, channels that
     /// only wait for answers no longer delay it.
-    func checkQuiet() {
+    func finishCloseIfIdle() {
         guard isCloseAsked, phase == .open else { return }
         let isPastDeadline = if let closeDeadline { closeDeadline <= node.now } else { false }
         // order-free: this only checks whether any channel has work left.
@@ -347,12 +347,12 @@ package final class Connection {
 
     func closeChannels() {
         for channel in channels.values.sorted(by: { $0.number < $1.number }) { channel.end() }
-        dissolve()
+        breakReferenceCycles()
         node.connectionEnded(self)
     }
 
     /// Breaks the references between the connection and its channels.
-    func dissolve() {
+    func breakReferenceCycles() {
         channels.removeAll()
         cachedChannel = nil
         stalledConsumers.removeAll()
@@ -472,13 +472,13 @@ extension Connection {
 
     /// Reads again after a channel has caught up with its held-back frames.
     func resumeReading() {
-        guard isReadingPaused, !node.alarms.isShort else { return }
+        guard isReadingPaused, !node.alarms.isRaised else { return }
         isReadingPaused = false
         node.noteDirty(self)
     }
 
     /// Resumes reading once the node has room for publishes again, and lets the channels handle their held-back frames.
-    func memoryIsFree() {
+    func resumePublishing() {
         // Do not return early if reading has already resumed: a channel may have resumed it, while held-back publishes
         // still wait for the replay below.
         if isReadingPaused {
@@ -490,7 +490,7 @@ extension Connection {
             isBlocked = false
             if hasCapability("connection.blocked") { send(ConnectionUnblocked(), on: 0) }
         }
-        for channel in sortedChannels where !channel.isSuspended { channel.replay() }
+        for channel in sortedChannels where !channel.isSuspended { channel.handleHeldFrames() }
         node.noteDirty(self)
     }
 }

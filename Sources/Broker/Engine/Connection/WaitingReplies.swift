@@ -37,7 +37,7 @@ final class WaitingReplies {
         bytesAtMost += bytes
         guard bytesAtMost > maxBytes, !isDropping else { return }
         isDropping = true
-        node.later(.control { [self] _ in dropExcessReplies() })
+        node.scheduleTask(.control { [self] _ in dropExcessReplies() })
     }
 
     func forget(_ queue: Queue) { behindSince[queue.id] = nil }

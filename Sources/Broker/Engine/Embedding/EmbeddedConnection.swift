@@ -146,7 +146,7 @@ public struct EmbeddedDelivery: Sendable {
     private func settle(_ method: some MethodPayload & Sendable) async throws(BrokerError) {
         let isAlive = await withCheckedContinuation { continuation in
             loop.perform { [wire] node in
-                continuation.resume(returning: node != nil && wire.tell(method))
+                continuation.resume(returning: node != nil && wire.sendWithoutReply(method))
             }
         }
         if !isAlive { throw .stopped }

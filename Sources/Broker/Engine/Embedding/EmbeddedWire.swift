@@ -51,7 +51,7 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
     }
 
     /// Sends a method that has no reply; false when the connection is gone.
-    func tell(_ method: some MethodPayload) -> Bool {
+    func sendWithoutReply(_ method: some MethodPayload) -> Bool {
         guard connection != nil else { return false }
         write { $0.writeMethodFrame(method, channel: Self.channel) }
         return true
@@ -165,8 +165,8 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
             sendOnChannelZero(ConnectionTuneOK(channelMax: tune.channelMax, frameMax: tune.frameMax, heartbeat: 0))
             sendOnChannelZero(ConnectionOpen(virtualHost: "/"))
         case .connectionOpenOK:
-            _ = tell(ChannelOpen())
-            _ = tell(ConfirmSelect(noWait: false))
+            _ = sendWithoutReply(ChannelOpen())
+            _ = sendWithoutReply(ConfirmSelect(noWait: false))
         case .confirmSelectOK:
             connectCompletion?(.success(()))
             connectCompletion = nil

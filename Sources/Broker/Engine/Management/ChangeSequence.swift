@@ -52,7 +52,7 @@ final class ChangeSequence {
             }
             pendingAnswerCount -= 1
             guard pendingAnswerCount == 0 else { return }
-            node.later(
+            node.scheduleTask(
                 .control { [self] node in
                     proceed(in: node)
                     return true
@@ -85,7 +85,7 @@ final class ChangeSequence {
             remindAt = node.now.advanced(milliseconds: Limits.importReminderMilliseconds)
             return [.change(.importing(importID, isOver: false))]
         }
-        let slice = stage.prefix(node.slice(Limits.changesPerSlice))
+        let slice = stage.prefix(node.sliceLimit(Limits.changesPerSlice))
         if slice.count == stage.count {
             stages.removeFirst()
         } else {

@@ -45,7 +45,7 @@ final class ClassicFetch {
     /// Reads the first slice now, and any others in later ticks.
     private func fetchAll(in node: Node, _ completed: @escaping (Result<[FetchedMessage], ProtocolException>) -> Void) {
         if fetchSome(in: node) { return completed(.success(messages)) }
-        node.later(
+        node.scheduleTask(
             .control { [self] node in
                 guard fetchSome(in: node) else { return false }
                 completed(.success(messages))

@@ -16,11 +16,12 @@ extension EmbeddedEndpoint {
         if let ownMember = allMembers.first(where: { $0.name == address }),
             !askedMembers.contains(where: { $0.name == address })
         {
-            throw ownMember.isReachable ? starting : stopped
+            throw ownMember.isReachable ? startingError : stoppedError
         }
         let answers = await Self.askInParallel(askedMembers, work)
         guard answers.isEmpty else { return answers }
-        throw cluster.members.contains(where: \.isReachable) ? starting : .unreachable(address, reason: "no node runs")
+        throw cluster.members.contains(where: \.isReachable)
+            ? startingError : .unreachable(address, reason: "no node runs")
     }
 
     /// The answers of the members, in the members' order. A member that does not answer is left out.
@@ -51,7 +52,7 @@ extension EmbeddedEndpoint {
         }
         let ownAnswer = answers.first { $0.node == address }
         let newestAnswer = answers.max { $0.index < $1.index }
-        guard let decidingAnswer = ownAnswer ?? newestAnswer else { throw stopped }
+        guard let decidingAnswer = ownAnswer ?? newestAnswer else { throw stoppedError }
         return (decidingAnswer.value, answers.map(\.value), answers.map(\.node))
     }
 
@@ -181,9 +182,9 @@ enum QueueKnowledge: Comparable, Sendable {
     /// The queue lives on other nodes.
     case nothing
     /// The node is a follower in the given Raft term, so its contents may lag behind the leader's.
-    case follows(UInt64)
+    case follower(term: UInt64)
     /// The node is the home of a classic queue, or a quorum queue's leader in the given Raft term.
-    case tells(UInt64)
+    case leader(term: UInt64)
 }
 
 extension Node {

@@ -75,7 +75,7 @@ extension EmbeddedEndpoint: ReplicaInspecting {
     private static func queuesLed(by node: Node) -> [LedQueue] {
         let upNodes = [node.number] + node.replicas.upNodes
         return node.quorum.sorted.compactMap { queue -> LedQueue? in
-            guard case .tells(let term) = node.knowledge(of: queue.queue) else { return nil }
+            guard case .leader(let term) = node.knowledge(of: queue.queue) else { return nil }
             let onlineMembers = node.quorumHolders(of: queue.queue).filter(upNodes.contains)
             return (
                 QueueID(vhost: queue.queue.virtualHost.name, name: queue.queue.name),

@@ -137,15 +137,15 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
         _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
     ) async throws(EndpointError) -> Value {
         let answer: Result<Value, EndpointError>? = await (other ?? loop).ask { node, reply in
-            if !evenStarting, let member = node.cluster, !member.hasServed { return reply(.failure(starting)) }
+            if !evenStarting, let member = node.cluster, !member.hasServed { return reply(.failure(startingError)) }
             work(node) { reply($0.map(Result.success)) }
         }
-        guard let answer else { throw stopped }
+        guard let answer else { throw stoppedError }
         return try answer.get()
     }
 
-    var stopped: EndpointError { .unreachable(address, reason: "the node has stopped") }
-    var starting: EndpointError { .unreachable(address, reason: "the node is starting, and waits for a majority") }
+    var stoppedError: EndpointError { .unreachable(address, reason: "the node has stopped") }
+    var startingError: EndpointError { .unreachable(address, reason: "the node is starting, and waits for a majority") }
 
     /// Carries out a request about `resource`; returns the number of removed messages after a purge or a deletion.
     func carryOut(

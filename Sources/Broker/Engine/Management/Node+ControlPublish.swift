@@ -56,7 +56,7 @@ extension Node {
     private func routeAndPublish(
         _ message: EncodedMessage, vhost: String, exchange: String, about resource: String
     ) throws(EndpointError) -> ([Queue], PublishOutcome) {
-        if alarms.isShort { throw .refused(resource, reason: "the broker is \(alarms.shortageReason)") }
+        if alarms.isRaised { throw .refused(resource, reason: "the broker is \(alarms.shortageReason)") }
         // Refuse at once, because no quorum queue would answer while this node lacks a majority.
         if !isServing { throw .refused(resource, reason: ProtocolException.notServing(configuration.name).text) }
         guard let host = topology.virtualHosts[vhost] else { throw .notFound("vhost '\(vhost)'") }

@@ -32,7 +32,7 @@ struct Alarms {
 
     /// Whether the memory alarm or the disk alarm is raised. The node does not read from publishers during an alarm.
     @inline(__always)
-    var isShort: Bool { isMemoryShort || isDiskShort }
+    var isRaised: Bool { isMemoryShort || isDiskShort }
 
     /// The reason for the alarm, as RabbitMQ sends it with `connection.blocked`.
     var shortageReason: String {
@@ -59,7 +59,7 @@ struct Alarms {
 
     /// Starts measuring the memory of all queues. An idle node skips this scan, because it visits every queue.
     mutating func beginScanUnlessIdle(_ queues: borrowing SlotList<Queue>) {
-        let limitsPublishers = isShort || !paused.isEmpty || publishAllowance != .max
+        let limitsPublishers = isRaised || !paused.isEmpty || publishAllowance != .max
         if quietChecks < Self.quietChecksUntilIdle || limitsPublishers { queueScan.begin(queues) }
     }
 
@@ -71,7 +71,7 @@ struct Alarms {
     /// Sets `publishAllowance`. When memory is tight, each connection may fill only a small part of the remaining
     /// memory before the next check. This slows down a publisher that floods the node, while the others continue as
     /// before.
-    mutating func shareRoom(memoryInUse: Int) {
+    mutating func updatePublishAllowance(memoryInUse: Int) {
         // An unacknowledged message takes more memory than a ready one. Assume that all ready messages will be
         // delivered.
         let growthPerMessage = MemoryLayout<UnackedDelivery>.stride - MemoryLayout<QueueEntry>.stride

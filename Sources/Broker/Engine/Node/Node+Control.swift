@@ -77,16 +77,16 @@ extension Node {
         let references = sortedConnections.flatMap { connection in connection.sortedChannels.map(\.reference) }
         var remainingChannels = references[...]
         var lastVisitedTag: UInt64 = 0
-        later(
+        scheduleTask(
             .control { node in
-                for _ in 0..<node.slice(Limits.channelsPerSlice) {
+                for _ in 0..<node.sliceLimit(Limits.channelsPerSlice) {
                     guard let reference = remainingChannels.first else {
                         finished(node)
                         return true
                     }
                     if let channel = node.channel(reference),
                         let stoppedAtTag = channel.unacked.update(
-                            after: lastVisitedTag, limit: node.slice(Limits.unackedPerSlice),
+                            after: lastVisitedTag, limit: node.sliceLimit(Limits.unackedPerSlice),
                             { change(node, $0.entry, $1, reference, $0.tag) })
                     {
                         lastVisitedTag = stoppedAtTag
@@ -105,8 +105,8 @@ extension Node {
         _ visit: @escaping (Element) -> Void, finished: @escaping () -> Void
     ) {
         var rest = elements[...]
-        let perSlice = slice(perSlice)
-        later(
+        let perSlice = sliceLimit(perSlice)
+        scheduleTask(
             .control { _ in
                 for element in rest.prefix(perSlice) { visit(element) }
                 rest = rest.dropFirst(perSlice)

@@ -17,11 +17,11 @@ extension Node {
             store.flush()
             // Records that have just been written may have been held back from mirrors, so send them before the node
             // stops.
-            cluster?.sendLast()
+            cluster?.flushBeforeStop()
             return
         }
         store.resumeWriters()
-        if !alarms.isShort, !isDiskBehind { resumeReading() }
+        if !alarms.isRaised, !isDiskBehind { resumeReading() }
         store.space.reclaim()
         wakeUnlessTicking()
     }

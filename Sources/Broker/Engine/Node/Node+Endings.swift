@@ -2,15 +2,15 @@
 extension Node {
     /// Requeues the unacknowledged deliveries of a channel that has ended. The first slice is requeued at once, unless
     /// this tick has already requeued a slice. The rest follows in later ticks.
-    func giveBack(_ unacked: inout Unacked, keeping consumers: [Consumer], exceptPending: Bool) {
+    func requeue(_ unacked: inout Unacked, keeping consumers: [Consumer], exceptPending: Bool) {
         let count = unacked.count
         var deliveries = Unacked()
         swap(&deliveries, &unacked)
         let returning = Returning(deliveries, consumers, exceptPending: exceptPending)
-        let slice = slice(Limits.sliceEntries)
-        guard work.mayGiveBack(count, slice: slice) else { return later(.giveBack(returning)) }
+        let slice = sliceLimit(Limits.sliceEntries)
+        guard work.mayGiveBack(count, slice: slice) else { return scheduleTask(.giveBack(returning)) }
         let isDone = returning.continueReturning(in: self)
-        if !isDone { later(.giveBack(returning)) }
+        if !isDone { scheduleTask(.giveBack(returning)) }
     }
 
     /// Cancels consumers at once and removes them from their queues: the first slice now, the others in later ticks.
@@ -19,11 +19,11 @@ extension Node {
         // order-free: `consumers` is an array.
         var remainingConsumers = consumers.filter { !$0.isCancelled }.map { (consumer: $0, queue: $0.queue) }[...]
         for (consumer, queue) in remainingConsumers { queue.cancel(consumer) }
-        let sliceSize = slice(Limits.consumersPerSlice)
+        let sliceSize = sliceLimit(Limits.consumersPerSlice)
         inSlices { node in
             for (consumer, queue) in remainingConsumers.prefix(sliceSize) {
                 queue.remove(consumer)
-                node.topology.letGo(of: queue)
+                node.topology.releaseIfUnreferenced(queue)
                 if queue.isForReplies { node.endReplies(to: queue) }
                 if queue.isAbandoned { node.submit(.reap(queueID: queue.id), from: .node, in: queue.virtualHost) }
             }
@@ -34,18 +34,18 @@ extension Node {
 
     /// Does the first slice of some work at once and the others in later ticks.
     private func inSlices(_ step: @escaping (Node) -> Bool) {
-        if !step(self) { later(.control(step)) }
+        if !step(self) { scheduleTask(.control(step)) }
     }
 
     /// Tells the consumers of a deleted queue that they have ended. Consumers that another node serves are told by that
     /// node.
-    func tellConsumers(of queue: Queue) {
+    func notifyConsumers(ofDeleted queue: Queue) {
         let relayed = queue.relayed
         var remainingConsumers = queue.consumers.all[...]
-        let sliceSize = slice(Limits.consumersPerSlice)
+        let sliceSize = sliceLimit(Limits.consumersPerSlice)
         inSlices { [queue] _ in
             for consumer in remainingConsumers.prefix(sliceSize) where !consumer.isCancelled {
-                if let relayed, relayed.willTellEnd(of: consumer) { continue }
+                if let relayed, relayed.homeWillReportEnd(of: consumer) { continue }
                 consumer.channel.queueDeleted(under: consumer)
             }
             remainingConsumers = remainingConsumers.dropFirst(sliceSize)

@@ -13,7 +13,7 @@ extension Node {
     }
 
     func checkMemory() {
-        let wasShort = alarms.isShort
+        let wasShort = alarms.isRaised
         if alarms.beginCheck(at: now) {
             checkDisk()
             alarms.beginScanUnlessIdle(topology.queues)
@@ -23,9 +23,9 @@ extension Node {
         }
         let didRaiseAlarm = alarms.update(memoryInUse: memoryInUse)
         if didRaiseAlarm { quorum.memoryIsShort() }
-        if wasShort, !alarms.isShort { resumeReading() }
-        if wasShort != alarms.isShort {
-            report(.publishersBlocked(reason: alarms.isShort ? alarms.shortageReason : nil))
+        if wasShort, !alarms.isRaised { resumeReading() }
+        if wasShort != alarms.isRaised {
+            report(.publishersBlocked(reason: alarms.isRaised ? alarms.shortageReason : nil))
         }
     }
 
@@ -35,8 +35,8 @@ extension Node {
         closeConnectionHoldingMostMemory()
         freeMemoryOfPausedRelays()
         store.defragmentation.beginIfWorthIt()
-        alarms.shareRoom(memoryInUse: memoryInUse)
-        if !alarms.isShort { resumeReading() }
+        alarms.updatePublishAllowance(memoryInUse: memoryInUse)
+        if !alarms.isRaised { resumeReading() }
         store.eviction.evictUnacked(inMemoryCheck: alarms.memoryWindow)
         alarms.endMeasurement()
     }
@@ -109,14 +109,14 @@ extension Node {
     /// client are requeued. A relay with a partly received message or transaction is read again, because only finishing
     /// it frees its memory.
     private func freeMemoryOfPausedRelays() {
-        guard alarms.isShort else { return }
+        guard alarms.isRaised else { return }
         for relay in alarms.paused where relay.isClientGone && !relay.wantsReading {
             for channel in relay.sortedChannels where channel.unacked.count > 0 || !channel.consumers.isEmpty {
-                channel.giveBack()
+                channel.cancelConsumersAndRequeue()
             }
         }
         let unfinishedRelays = alarms.removePaused { $0.isRelay && $0.unfinished.bytes > 0 }
-        for relay in unfinishedRelays { relay.memoryIsFree() }
+        for relay in unfinishedRelays { relay.resumePublishing() }
     }
 
     func resumeReading() {
@@ -124,7 +124,7 @@ extension Node {
         let pausedConnections = alarms.removePaused { _ in true }
         var resumedIDs: Set<ConnectionID> = []
         for connection in pausedConnections where resumedIDs.insert(connection.id).inserted {
-            connection.memoryIsFree()
+            connection.resumePublishing()
         }
     }
 }

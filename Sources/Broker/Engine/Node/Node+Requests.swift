@@ -41,8 +41,8 @@ extension Node {
     func carryOutRequests() {
         guard takesRequests else { return }
         applyProposals()
-        var budget = slice(Limits.sliceEntries)
-        for _ in 0..<slice(Limits.requestsPerTick) {
+        var budget = sliceLimit(Limits.sliceEntries)
+        for _ in 0..<sliceLimit(Limits.requestsPerTick) {
             guard budget > 0, let pending = work.nextRequest() else { return }
             let classic = pending.request.queueName.flatMap { pending.virtualHost.queuesByName[$0]?.classic }
             if let classic, !classic.catchUp(before: pending, budget: &budget) { continue }
@@ -94,19 +94,19 @@ extension Node {
 
     /// Applies a change on a single node, journals it if it must survive a restart, and answers its request.
     private func applyAndJournal(_ proposal: Proposal) {
-        let affectsDurableObjects = survives(proposal.change)
+        let affectsDurableObjects = needsJournaling(proposal.change)
         let outcome = apply(proposal.change, index: topology.index + 1)
         // A failed change had no effect, so it is not journaled.
         let mustJournal = if case .failed = outcome { false } else { affectsDurableObjects }
         if mustJournal { store.topology.journal(proposal.change, index: topology.index) }
-        let didJournalCascade = store.topology.journalCascade()
+        let didJournalCascade = store.topology.journalDeletedExchanges()
         // After a bind, the channel may handle further binds while the answer waits for the disk.
         var bindingChannel: Channel?
         if case .bind = proposal.change, case .channel(let reference) = proposal.origin {
             bindingChannel = channel(reference)
         }
-        bindingChannel?.bound()
-        defer { bindingChannel?.replay() }
+        bindingChannel?.bindWasApplied()
+        defer { bindingChannel?.handleHeldFrames() }
         if mustJournal || didJournalCascade {
             // The answer promises that the change survives a restart.
             store.whenDurable(.answer(proposal.origin, outcome))
@@ -119,7 +119,7 @@ extension Node {
     /// relies on are durable and, in a cluster, known to all nodes.
     private func answerDurably(_ origin: Origin, _ answer: NodeAnswer) {
         if let cluster {
-            cluster.metadata.tell(origin, answer)
+            cluster.metadata.sendAnswer(to: origin, answer)
         } else if !store.topology.isDurable {
             store.whenDurable(.answer(origin, answer))
         } else {
@@ -328,12 +328,12 @@ extension Node {
     /// Proposes to delete an expired queue. Unlike other deletions, this one is dropped if it is not applied in time or
     /// if a client uses the queue again; it is proposed again while the queue stays unused.
     private func proposeEnd(ofUnused queue: Queue) {
-        if let cluster, cluster.metadata.isEndProposed(ofUnused: queue.id) { return }
+        if let cluster, cluster.metadata.isDeletionProposed(ofUnused: queue.id) { return }
         let change = TopologyChange.deleteQueue(virtualHost: queue.virtualHost.name, name: queue.name, id: queue.id)
         work.add(Proposal(change: change, origin: .check, unused: queue.id))
     }
 
-    func exclusiveUse(_ queue: Queue) -> ProtocolException {
+    func exclusiveUseError(_ queue: Queue) -> ProtocolException {
         ProtocolException(
             .accessRefused, "queue '\(queue.name)' in vhost '\(queue.virtualHost.name)' in exclusive use")
     }

@@ -44,8 +44,8 @@ extension Node {
         timers.insert(Timer(deadline: deadline, target: .queueUse(queue.id)))
     }
 
-    func useIsDue(_ id: UInt64) {
-        guard let queue = queue(id: id), let classic = queue.stored, classic.useIsDue() else { return }
+    func checkQueueExpiry(_ id: UInt64) {
+        guard let queue = queue(id: id), let classic = queue.stored, classic.checkUnusedTimer() else { return }
         // Schedule another check in advance, in case the deletion fails.
         classic.watchUse(again: now.advanced(milliseconds: Limits.unusedRetryMilliseconds))
         guard areLimitsFinal else { return }
@@ -62,22 +62,22 @@ extension Node {
                 else { continue }
                 watch(connection, until: next)
             case .queue(let id):
-                queue(id: id)?.stored?.expiryIsDue()
+                queue(id: id)?.stored?.expiryTimerFired()
             case .memory:
                 // `checkMemory` follows in this tick; a publisher that it pauses sets the next timer.
                 alarms.timerFired()
             case .queueUse(let id):
-                useIsDue(id)
+                checkQueueExpiry(id)
             case .quorumQueue(let id):
-                quorum.queue(id)?.timeIsDue()
+                quorum.queue(id)?.timerFired()
             case .statistics:
                 sampleStatistics()
             case .deliveryAcks:
                 checkDeliveryAcks()
             case .deadLetters:
-                goOnDeadLettering()
+                retryDeadLetterWork()
             case .rollForward:
-                rollForward.timeIsDue()
+                rollForward.timerFired()
             case .control(let number):
                 let text = "no answer in time: the request may still be carried out"
                 answerControl(number, .failed(ProtocolException(.internalError, text)))

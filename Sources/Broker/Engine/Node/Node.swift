@@ -90,7 +90,7 @@ package final class Node {
 
     deinit {
         // order-free: each element is handled independently of the others.
-        for connection in connections.values { connection.dissolve() }
+        for connection in connections.values { connection.breakReferenceCycles() }
         // order-free: each element is handled independently of the others.
         for host in topology.virtualHosts.values { host.dissolve() }
     }
@@ -181,7 +181,7 @@ package final class Node {
         topology.remove(queue)
         let readyCount = queue.quorum?.counts.messages ?? queue.stored?.readyCount ?? 0
         queue.stored?.discardReady()
-        tellConsumers(of: queue)
+        notifyConsumers(ofDeleted: queue)
         // Retry the postponed requests so that they fail, now that the queue no longer exists.
         queue.retryPostponed()
         quorum.remove(queue.id)
@@ -212,7 +212,7 @@ package final class Node {
         }
         failRequests()
         // Resume dead-lettering, because refused messages may still be waiting for the disk or for other nodes.
-        goOnDeadLettering()
+        retryDeadLetterWork()
         finishEssentialTasks()
         // The clients' last acknowledgements may not have gone to their quorum queues yet.
         advanceGroups()
@@ -220,7 +220,7 @@ package final class Node {
         // Hands the last records to the storage; if a batch is being written, they follow it.
         store.flush()
         // Other nodes must get the last acknowledgements too, for their queues and their mirrors.
-        cluster?.sendLast()
+        cluster?.flushBeforeStop()
     }
 
     /// Finishes the tasks that a caller, a commit or an acknowledgement depends on. The others are dropped, because
@@ -242,7 +242,7 @@ package final class Node {
         self.now = now
         isTicking = true
         work.beginTick()
-        deadLetters.begin(messages: slice(Limits.deadLettersPerTick))
+        deadLetters.begin(messages: sliceLimit(Limits.deadLettersPerTick))
         fireTimers()
         checkMemory()
         carryOutRequests()
@@ -278,7 +278,7 @@ package final class Node {
     }
 
     private func deliverFromScheduledQueues() {
-        var budget = slice(Limits.deliveriesPerTick)
+        var budget = sliceLimit(Limits.deliveriesPerTick)
         var turnsLeft = work.scheduled.count
         var servedCount = 0
         while servedCount < work.scheduled.count, turnsLeft > 0, budget > 0 {
@@ -330,9 +330,9 @@ package final class Node {
 
     /// Caps the usual slice size `size` at `NodeConfiguration.maxSlice`.
     @inline(__always)
-    func slice(_ size: Int) -> Int { min(size, configuration.maxSlice) }
+    func sliceLimit(_ size: Int) -> Int { min(size, configuration.maxSlice) }
 
-    func later(_ task: SliceTask) {
+    func scheduleTask(_ task: SliceTask) {
         work.add(task: task)
         alarms.noteWork()
     }

@@ -35,7 +35,7 @@ final class PendingRelease {
 
     /// Releases one slice; returns whether nothing is left.
     func releaseSome(in node: Node) -> Bool {
-        var budget = node.slice(Limits.sliceEntries)
+        var budget = node.sliceLimit(Limits.sliceEntries)
         while budget > 0, !removed.ready.isEmpty {
             node.store.forget(removed.ready.first)
             removed.ready.removeFirst()
@@ -74,7 +74,7 @@ final class Returning {
 
     /// Requeues or settles one slice; returns whether nothing is left.
     func continueReturning(in node: Node) -> Bool {
-        for _ in 0..<node.slice(Limits.sliceEntries) {
+        for _ in 0..<node.sliceLimit(Limits.sliceEntries) {
             guard let delivery = unacked.popFirst() else { return true }
             if exceptPending, delivery.state == .pending { continue }
             var settlement = Settlement.requeue

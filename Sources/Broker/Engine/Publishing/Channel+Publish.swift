@@ -12,7 +12,7 @@ extension Channel {
     ) throws(ProtocolException) -> Int? {
         // Each read of the unowned reference costs two atomic operations: read it once.
         let node: Node = node
-        if node.alarms.isShort {
+        if node.alarms.isRaised {
             connection.block()
             return nil
         }
@@ -41,7 +41,7 @@ extension Channel {
             if hasPartialTransaction {
                 node.alarms.isDiskShort
             } else {
-                node.alarms.isShort || connection.hasPublishedItsShare(in: node)
+                node.alarms.isRaised || connection.hasPublishedItsShare(in: node)
             }
         if isFull || node.isDiskBehind {
             connection.pauseReading()
@@ -103,7 +103,7 @@ extension Channel {
 
     @inline(__always)
     private func route(_ publish: PublishMethod, in node: Node) throws(ProtocolException) -> CachedRoute {
-        if let cachedRoute = lastRoute, cachedRoute.answers(publish.key, version: node.topology.version) {
+        if let cachedRoute = lastRoute, cachedRoute.matches(publish.key, version: node.topology.version) {
             return cachedRoute
         }
         return try newRoute(publish)

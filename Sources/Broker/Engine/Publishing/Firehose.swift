@@ -57,7 +57,7 @@ final class Firehose {
         }
         describe(&headers)
         node.store.memory.retain(record)
-        if events.isEmpty { node.later(.control { [self] _ in publishAll() }) }
+        if events.isEmpty { node.scheduleTask(.control { [self] _ in publishAll() }) }
         events.append(Event(record: record, host: host, routingKey: routingKey, headers: headers))
     }
 

@@ -191,7 +191,7 @@ extension Node {
                 record, bodyBytes: size, flags: message.isPersistent ? QueueEntry.persistent : 0, expiry: expiry)
             if message.isPersistent, queue.isDurable { mustBeDurable = true }
         }
-        if mustBeDurable { store.pass(byteCount: message.bodyBytes) }
+        if mustBeDurable { store.simulateWrite(byteCount: message.bodyBytes) }
         return mustBeDurable
     }
 

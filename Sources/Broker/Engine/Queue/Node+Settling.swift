@@ -64,6 +64,6 @@ extension Node {
             case .requeue: drop(entry, of: queue)
             }
         }
-        topology.letGo(of: queue)
+        topology.releaseIfUnreferenced(queue)
     }
 }

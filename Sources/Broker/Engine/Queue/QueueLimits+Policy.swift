@@ -79,7 +79,7 @@ extension Queue {
         if let doubt = policy?.doubt {
             node.report(.policyInDoubt("queue '\(name)' in vhost '\(virtualHost.name)'", cause: doubt))
         }
-        node.cluster?.mirrors.review()
+        node.cluster?.mirrors.scheduleReview()
         let arguments = settings.arguments
         let declaredLimits = try? QueueLimits(arguments, queue: name, virtualHost: virtualHost.name)
         limits = (declaredLimits ?? .none).merged(with: policy, arguments: arguments)
@@ -87,7 +87,7 @@ extension Queue {
         node.topology.invalidateRoutes()
         let target = DeadLetterTarget(arguments, policy: policy)
         if let quorum {
-            quorum.limit(QuorumLimits(settings, limits, policy: policy, deadLetters: target), deadLetters: target)
+            quorum.setLimits(QuorumLimits(settings, limits, policy: policy, deadLetters: target), deadLetters: target)
         } else {
             deadLetterTarget = target
         }

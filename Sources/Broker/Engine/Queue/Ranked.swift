@@ -10,7 +10,7 @@ extension Deque where Element: Ranked {
     /// Adds a consumer after all consumers with the same or a higher priority. The deque must be sorted by descending
     /// priority.
     @inline(__always)
-    mutating func enter(_ consumer: Element) {
+    mutating func insertByPriority(_ consumer: Element) {
         guard let last, last.priority < consumer.priority else { return append(consumer) }
         var low = 0
         var high = count - 1

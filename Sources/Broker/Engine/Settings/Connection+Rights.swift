@@ -36,14 +36,14 @@ extension Connection {
     /// remembers the last connection that passed, until the settings or the topology change.
     @inline(__always)
     func checkPublish(_ publish: PublishMethod, on route: CachedRoute?) throws(ProtocolException) {
-        guard route?.allowed != id, !isRelay else { return }
+        guard route?.lastAuthorizedConnection != id, !isRelay else { return }
         let rights = rights
         if !rights.publishesAnywhere {
             try rights.checkPublish(
                 to: String(decoding: publish.exchange, as: UTF8.self),
                 key: String(decoding: publish.routingKey, as: UTF8.self))
         }
-        route?.allowed = id
+        route?.lastAuthorizedConnection = id
     }
 
     /// Throws unless the user may also use the keys of `CC` and `BCC`.

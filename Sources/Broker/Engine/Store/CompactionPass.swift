@@ -56,7 +56,7 @@ final class CompactionPass {
     }
 
     private func resume(in node: Node) {
-        node.later(.control { [self] in proceed(in: $0) })
+        node.scheduleTask(.control { [self] in proceed(in: $0) })
         node.wakeUnlessTicking()
     }
 
@@ -133,7 +133,7 @@ final class CompactionPass {
             return
         }
         let start = node.store.journal.appended
-        var recordBudget = node.slice(Limits.rewrittenPerSlice)
+        var recordBudget = node.sliceLimit(Limits.rewrittenPerSlice)
         var byteBudget = Limits.rewrittenBytesPerSlice
         while nextRecord < contents.recordCount, recordBudget > 0, byteBudget > 0 {
             let written = contents.withRecord(nextRecord) { copyIfNeeded($0, in: node) }

@@ -34,9 +34,9 @@ final class Defragmentation {
         let replyQueues: [Queue?] = store.node.waitingReplies.queues
         var queues = [store.node.topology.queues.slots, replyQueues].joined()[...]
         var place = DefragmentationPlace()
-        store.node.later(
+        store.node.scheduleTask(
             .control { [self] node in
-                var budget = node.slice(Limits.sliceEntries)
+                var budget = node.sliceLimit(Limits.sliceEntries)
                 while let next = queues.first, budget > 0 {
                     budget -= 1
                     if let queue = next, !queue.isDeleted, let stored = queue.stored {
@@ -69,14 +69,14 @@ final class Defragmentation {
         let oldBytes = store.memory.bytes(of: entry.record)
         let isShared = store.memory.references(to: entry.record) > 1
         guard MessageRecord.isChunked(oldBytes) else {
-            guard store.memory.isLone(entry.record) else { return nil }
+            guard store.memory.isWorthRelocating(entry.record) else { return nil }
             return isShared ? unshared(entry) : entry.warmed(at: relocate(entry.record))
         }
         // The chunks of a large body belong to one record, so a record that several queues share stays where it is.
         guard !isShared else { return nil }
         let shape = MessageRecord.shape(of: oldBytes)
         relocateChunks(of: oldBytes, shape)
-        guard store.memory.isLone(entry.record) else { return nil }
+        guard store.memory.isWorthRelocating(entry.record) else { return nil }
         let id = MessageRecord.bodyID(of: oldBytes, shape)
         let record = relocate(entry.record)
         if id != 0 { store.bodies[id] = record }
@@ -86,7 +86,8 @@ final class Defragmentation {
     private func relocateChunks(of record: UnsafeMutableRawPointer, _ shape: MessageRecord.Shape) {
         for index in 0..<shape.chunkCount {
             var chunk = MessageRecord.chunk(index, of: record, shape)
-            guard let memory = chunk.memory, store.memory.isLone(memory), store.memory.references(to: memory) == 1
+            guard let memory = chunk.memory, store.memory.isWorthRelocating(memory),
+                store.memory.references(to: memory) == 1
             else {
                 continue
             }

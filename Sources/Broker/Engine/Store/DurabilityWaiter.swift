@@ -26,15 +26,15 @@ struct DurabilityWaiter {
 
 extension DurabilityWaiter.Event {
     /// Carries out the event, now that the records it waited for are durable.
-    func happen(in node: Node) {
+    func carryOut(in node: Node) {
         switch self {
         case .confirms(let run): run.channel.settleConfirms(run.first, through: run.last)
         case .answer(let origin, let answer): node.answer(origin, answer)
         case .commit(let end): end.durable(in: node)
-        case .posted(let outbox, let number): outbox.isDurable(upTo: number)
-        case .raft(let replica, let event): replica.happened(event)
+        case .posted(let outbox, let number): outbox.markDurable(upTo: number)
+        case .raft(let replica, let event): replica.handleDurable(event)
         case .mirrored(let mirror, let session, let operation): mirror.durable(session, operation)
-        case .deadLetter(let letter): letter.goOn(isDone: true)
+        case .deadLetter(let letter): letter.stepEnded(isDone: true)
         }
     }
 

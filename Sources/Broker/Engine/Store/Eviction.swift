@@ -17,7 +17,7 @@ final class Eviction {
     /// Evicts a slice of ready messages; the queues take turns. Returns whether there is more to do.
     func evictSome() -> Bool {
         let node: Node = store.node
-        var budget = node.slice(Limits.evictedPerTick)
+        var budget = node.sliceLimit(Limits.evictedPerTick)
         let hasMore = node.rollForward.evict(&budget)
         let queues = node.topology.queues.slots
         guard !queues.isEmpty else { return hasMore }

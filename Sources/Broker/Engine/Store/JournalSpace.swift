@@ -123,7 +123,7 @@ final class JournalSpace {
         guard !closedSegments.isEmpty else { return }
         let pass = CompactionPass(closedSegments, keptBytes: store.keptBytes, isWhole: always || damagedThrough != nil)
         self.pass = pass
-        node.later(.control { pass.proceed(in: $0) })
+        node.scheduleTask(.control { pass.proceed(in: $0) })
         node.wakeUnlessTicking()
     }
 

@@ -34,7 +34,7 @@ extension MessageStore {
     func journal(mirrored record: RecordPosition, as name: MessageName, wallExpiry: UInt64) -> UInt32 {
         let shape = shape(of: record)
         guard journal.keepsBytes else {
-            pass(byteCount: shape.bodyBytes)
+            simulateWrite(byteCount: shape.bodyBytes)
             return 0
         }
         let flags = QueueEntry.flags(journaledIn: openSegment()) | (shape.isChunked ? QueueEntry.chunked : 0)

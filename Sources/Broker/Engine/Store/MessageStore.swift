@@ -126,7 +126,7 @@ final class MessageStore {
 
     /// Simulates writing a persistent message on a node that has no disk, so that its confirm still waits for the
     /// storage.
-    func pass(byteCount: Int) { journal.pass(byteCount: byteCount) }
+    func simulateWrite(byteCount: Int) { journal.advanceWithoutStoring(byteCount: byteCount) }
 
     /// Whether the disk is so far behind that publishers must wait.
     @inline(__always)
@@ -263,7 +263,7 @@ final class MessageStore {
 
     /// Lets an event happen once everything journaled so far is durable.
     func whenDurable(_ event: DurabilityWaiter.Event) {
-        guard journal.appended > journal.durable else { return event.happen(in: node) }
+        guard journal.appended > journal.durable else { return event.carryOut(in: node) }
         openRun = nil
         waiters.append(DurabilityWaiter(position: journal.appended, event: event))
     }
@@ -340,7 +340,7 @@ final class MessageStore {
         }
         while let waiter = waiters.first, waiter.position <= journal.durable {
             waiters.removeFirst()
-            waiter.event.happen(in: node)
+            waiter.event.carryOut(in: node)
         }
         node.journalBecameDurable()
         if node.isShuttingDown { notifyIfAllWritten() }

@@ -352,7 +352,7 @@ private final class Recovery {
             node.storedGroups.isSalvaged = stored.areOthersLost
             try cluster.metadata.restart(stored)
         } catch {
-            cluster.metadata.lose(areOthersLost: node.storedGroups.isSalvaged)
+            cluster.metadata.markLost(areOthersLost: node.storedGroups.isSalvaged)
         }
     }
 }

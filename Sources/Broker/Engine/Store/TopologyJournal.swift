@@ -42,7 +42,7 @@ final class TopologyJournal {
 
     /// Journals the deletion of each exchange in `VirtualHost.deletedExchanges`, and returns whether there were any.
     /// This matters for auto-delete exchanges that lost their last binding, because a replay might not delete them.
-    func journalCascade() -> Bool {
+    func journalDeletedExchanges() -> Bool {
         var didJournal = false
         // order-free: a change affects only one vhost.
         for host in store.node.topology.virtualHosts.values where !host.deletedExchanges.isEmpty {
@@ -62,7 +62,7 @@ final class TopologyJournal {
     func beginRewrite() {
         guard rewrite == nil else { return }
         rewrite = Rewrite(floor: store.journal.segment, changes: store.node.durableTopology[...])
-        store.node.later(.control { [self] in continueRewrite(atMost: $0.slice(Limits.listedPerSlice)) })
+        store.node.scheduleTask(.control { [self] in continueRewrite(atMost: $0.sliceLimit(Limits.listedPerSlice)) })
         store.node.wakeUnlessTicking()
     }
 

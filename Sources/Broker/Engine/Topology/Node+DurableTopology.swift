@@ -3,7 +3,7 @@ internal import WarrenJournal
 /// The part of the topology that survives a restart.
 extension Node {
     /// Whether a change affects durable objects and must be journaled. Call it before the change is applied.
-    func survives(_ change: TopologyChange) -> Bool {
+    func needsJournaling(_ change: TopologyChange) -> Bool {
         guard store.journal.keepsBytes else { return false }
         func host(_ name: String) -> VirtualHost? { topology.virtualHosts[name] }
         func isDurable(_ binding: Binding, of exchange: String, in name: String) -> Bool {

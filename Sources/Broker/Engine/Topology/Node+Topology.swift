@@ -71,9 +71,9 @@ extension Node {
 
     private func deleteQueuesInSlices(of host: VirtualHost) {
         var names = host.queuesByName.sortedNames
-        later(
+        scheduleTask(
             .control { node in
-                for _ in 0..<node.slice(Limits.listedPerSlice) {
+                for _ in 0..<node.sliceLimit(Limits.listedPerSlice) {
                     guard let name = names.popLast() else { return true }
                     guard let queue = host.queuesByName[name] else { continue }
                     host.removeQueue(name)

@@ -42,7 +42,7 @@ struct Policy: Hashable, Sendable {
     /// The safest version of this policy, for when `others` have a higher priority and it is unknown whether they
     /// match. The result omits the settings in `dropping`. It takes each group in `keeping` from `others`, unless this
     /// policy sets that group itself.
-    func doubted(by others: [Policy]) -> Policy {
+    func safestVersion(undecided others: [Policy]) -> Policy {
         var pairs = definition.pairs.filter { !Self.dropping.contains($0.name) }
         for group in Self.keeping where definition[group[0]] == nil {
             guard let donor = others.first(where: { $0.definition[group[0]] != nil }) else { continue }
@@ -130,7 +130,7 @@ struct Policies {
             steps += ranking.count + budget.spent
             guard let (policy, cause) = undecided.first else { return winner }
             doubt = doubt ?? "policy '\(policy.name)': \(cause)"
-            return (winner ?? Policy(name: "", pattern: "")).doubted(by: undecided.map(\.policy))
+            return (winner ?? Policy(name: "", pattern: "")).safestVersion(undecided: undecided.map(\.policy))
         }
         var policy = bestPolicy(of: ranking)
         if subject != .exchange, let operatorPolicy = bestPolicy(of: operatorRanking) {

@@ -20,7 +20,7 @@ final class PolicyRollout {
         remainingQueues = nil
         guard !isRunning else { return }
         isRunning = true
-        node.later(.control { [self] in proceed(in: $0) })
+        node.scheduleTask(.control { [self] in proceed(in: $0) })
     }
 
     /// Runs all remaining slices at once. Use it only on a node that is not serving yet, and so has no clients to
@@ -38,7 +38,7 @@ final class PolicyRollout {
     private func proceed(in node: Node) -> Bool {
         guard isRunning else { return true }
         var queues = remainingQueues ?? node.topology.queues.slots[...]
-        var budget = node.slice(Limits.policyStepsPerSlice)
+        var budget = node.sliceLimit(Limits.policyStepsPerSlice)
         while budget > 0, let slot = queues.popFirst() {
             guard let queue = slot, !queue.isDeleted else { continue }
             budget -= Limits.policyStepsPerQueue

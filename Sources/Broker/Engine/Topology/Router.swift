@@ -23,7 +23,7 @@ final class CachedRoute {
     /// The direct reply-to addresses among the routing keys; see `DirectReplies.swift`.
     let replies: [ReplyAddress]
     /// The last connection whose user was found to be allowed to publish here.
-    @exclusivity(unchecked) var allowed: ConnectionID?
+    @exclusivity(unchecked) var lastAuthorizedConnection: ConnectionID?
 
     init(
         key: [UInt8], virtualHost: VirtualHost, exchange: Exchange, queues: [Queue], dependsOnHeaders: Bool,
@@ -46,7 +46,7 @@ final class CachedRoute {
     /// Whether this route is for the key `bytes`, and is valid for the topology's `version`. The caller checks the
     /// vhost.
     @inline(__always)
-    func answers(_ bytes: UnsafeRawBufferPointer, version: UInt64) -> Bool {
+    func matches(_ bytes: UnsafeRawBufferPointer, version: UInt64) -> Bool {
         guard self.version == version, key.count == bytes.count else { return false }
         return key.withUnsafeBytes { ownKey in
             guard let left = ownKey.baseAddress, let right = bytes.baseAddress else { return true }
@@ -119,12 +119,12 @@ struct Router {
         // The route may be in either slot of a pair. The even slot holds the newer route.
         let slot = Router.slot(of: key) & ~1
         if let cachedRoute = recentRoutes[slot], cachedRoute.virtualHost === virtualHost,
-            cachedRoute.answers(key, version: node.topology.version)
+            cachedRoute.matches(key, version: node.topology.version)
         {
             return cachedRoute
         }
         if let cachedRoute = recentRoutes[slot | 1], cachedRoute.virtualHost === virtualHost,
-            cachedRoute.answers(key, version: node.topology.version)
+            cachedRoute.matches(key, version: node.topology.version)
         {
             return cachedRoute
         }

@@ -130,7 +130,7 @@ struct Topology {
 
     /// Forgets a deleted queue once nothing refers to it any more.
     @inline(__always)
-    mutating func letGo(of queue: Queue) {
+    mutating func releaseIfUnreferenced(_ queue: Queue) {
         if queue.isDeleted, !queue.isReferenced { retired[queue.id] = nil }
     }
 }

@@ -28,7 +28,7 @@ final class VirtualHost {
         add(Exchange(name: "", settings: ExchangeDefinition(kind: .direct, isDurable: true)))
     }
 
-    /// Durable exchanges that were deleted since `TopologyJournal.journalCascade` last ran.
+    /// Durable exchanges that were deleted since `TopologyJournal.journalDeletedExchanges` last ran.
     var deletedExchanges: [String] = []
     /// Bindings by destination, each with its source exchange, oldest first.
     private var incoming: [Destination: [(source: Exchange, binding: Binding)]] = [:]

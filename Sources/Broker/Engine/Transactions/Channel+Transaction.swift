@@ -18,7 +18,7 @@ extension Channel {
         let end = TransactionEnd(openTransaction, isCommit: isCommit, of: reference, from: origin)
         waiting = .ending(end)
         let needsAnotherSlice = !end.proceed(in: node)
-        if needsAnotherSlice { node.later(.endTransaction(end)) }
+        if needsAnotherSlice { node.scheduleTask(.endTransaction(end)) }
     }
 
     /// Throws if the transaction is too large to send to a quorum queue or to other nodes. This is checked first,
@@ -55,7 +55,7 @@ extension Channel {
     func transactionEnded(_ end: TransactionEnd) {
         guard case .ending(let expected)? = waiting, expected === end else { return }
         waiting = nil
-        conclude(end.isCommit ? .commitOK : .rollbackOK)
-        replay()
+        sendLateReply(end.isCommit ? .commitOK : .rollbackOK)
+        handleHeldFrames()
     }
 }

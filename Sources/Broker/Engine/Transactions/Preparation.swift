@@ -49,7 +49,7 @@ final class Preparation {
         var groupIndices: [Holder: Int] = [:]
         var deliveryGroups: [(holder: Holder, sequences: [UInt64])] = []
         for (delivery, settlement) in settlements {
-            guard let how = Self.lasting(settlement, of: delivery) else { continue }
+            guard let how = Self.finalSettlement(settlement, of: delivery) else { continue }
             let queueID = delivery.queue.takeUnretainedValue().id
             let holder = Holder(queue: queueID, consumer: delivery.entry.subscription, settlement: how)
             if let place = groupIndices[holder] {
@@ -64,7 +64,7 @@ final class Preparation {
 
     /// How a delivery permanently leaves its quorum queue; nil for a requeue and for other kinds of queues. A requeue
     /// need not be prepared: if this node fails, the queue requeues the delivery anyway.
-    static func lasting(_ settlement: Settlement, of delivery: UnackedDelivery) -> QuorumSettlement? {
+    static func finalSettlement(_ settlement: Settlement, of delivery: UnackedDelivery) -> QuorumSettlement? {
         guard delivery.queue.takeUnretainedValue().settings.isQuorum else { return nil }
         return switch settlement {
         case .ack: .ack
@@ -104,14 +104,14 @@ final class Preparation {
     }
 
     private func resumeCommit(in node: Node) {
-        if let end = end.take() { node.later(.endTransaction(end)) }
+        if let end = end.take() { node.scheduleTask(.endTransaction(end)) }
     }
 
     /// Tells the queues that the transaction is abandoned, so that they take the deliveries back.
     func abort(in node: Node) {
         for part in parts {
             guard let queue = node.quorum.queue(part.queue), !queue.isDeleted else { continue }
-            queue.tell { $0.abort(part.name) }
+            queue.addCommand { $0.abort(part.name) }
         }
     }
 }

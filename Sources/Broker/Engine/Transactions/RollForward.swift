@@ -59,7 +59,7 @@ final class RollForward {
 
     /// A quorum queue is deleted. Its outbox is removed too, as soon as it is empty.
     func queueDeleted(_ id: UInt64) {
-        if let outbox = outboxes[.queue(id)] { note(outbox) }
+        if let outbox = outboxes[.queue(id)] { schedule(outbox) }
     }
 
     /// Removes the empty outbox of a deleted quorum queue.
@@ -128,14 +128,14 @@ final class RollForward {
     // MARK: Ticks
 
     /// Schedules an outbox for this tick or the next.
-    func note(_ outbox: TransactionOutbox) {
-        guard !outbox.isNoted else { return }
-        outbox.isNoted = true
+    func schedule(_ outbox: TransactionOutbox) {
+        guard !outbox.isScheduled else { return }
+        outbox.isScheduled = true
         due.append(outbox)
     }
 
     /// A node may be reachable again: all outboxes try to send.
-    func noteAll() { for outbox in sorted { note(outbox) } }
+    func scheduleAll() { for outbox in sorted { schedule(outbox) } }
 
     /// Lets the outboxes try again after a pause.
     func retryLater(in node: Node) {
@@ -146,9 +146,9 @@ final class RollForward {
     }
 
     /// The timer for the next try has fired.
-    func timeIsDue() {
+    func timerFired() {
         isWatched = false
-        noteAll()
+        scheduleAll()
     }
 
     /// Moves waiting messages out of memory; returns whether there may be more.
@@ -162,7 +162,7 @@ final class RollForward {
         let dueOutboxes = due
         due.removeAll(keepingCapacity: true)
         for outbox in dueOutboxes {
-            outbox.isNoted = false
+            outbox.isScheduled = false
             outbox.proceed()
         }
     }
@@ -170,7 +170,7 @@ final class RollForward {
 
 extension Node {
     /// Puts bytes into an internal queue as a message, and writes them to the journal.
-    func keep(_ bytes: [UInt8], in classic: ClassicQueue, as sequence: UInt64) {
+    func storeInternalMessage(_ bytes: [UInt8], in classic: ClassicQueue, as sequence: UInt64) {
         let queue: Queue = classic.queue
         let emptyBytes = UnsafeRawBufferPointer(start: nil, count: 0)
         let record = store.memory.allocate(

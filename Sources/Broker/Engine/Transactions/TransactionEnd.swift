@@ -163,10 +163,10 @@ final class TransactionEnd: CommitWaiter {
     func durable(in node: Node) {
         phase = .durable
         inbox?.leave(in: node)
-        for leader in heldBackLeaders { leader.letGo(self) }
-        for post in posts { post.outbox.isDurable(upTo: post.number) }
+        for leader in heldBackLeaders { leader.stopHoldingBack(for: self) }
+        for post in posts { post.outbox.markDurable(upTo: post.number) }
         posts = []
-        if !forwardSlice(in: node) { node.later(.endTransaction(self)) }
+        if !forwardSlice(in: node) { node.scheduleTask(.endTransaction(self)) }
     }
 
     /// A part that the commit waited for is done, or may be lost.
@@ -193,7 +193,8 @@ final class TransactionEnd: CommitWaiter {
     /// Called when the channel ends. Keeps its channel on `relay` open if the settlements have not been forwarded yet,
     /// because closing it would make the home requeue the deliveries. Returns whether it is kept open.
     func keep(_ relay: Relay) -> Bool {
-        guard phase != .awaitingParts, phase != .over, let client = channel, let relayChannel = relay.keep(client)
+        guard phase != .awaitingParts, phase != .over, let client = channel,
+            let relayChannel = relay.keepChannelOpen(for: client)
         else {
             return false
         }
@@ -228,7 +229,7 @@ final class TransactionEnd: CommitWaiter {
     /// Schedules this task again for when the backlog has shrunk. Always returns true, which is the result of `proceed`
     /// for a task that waits for an event.
     private func waitForBacklog(in node: Node) -> Bool {
-        node.store.whenBacklogShrinks { $0.later(.endTransaction(self)) }
+        node.store.whenBacklogShrinks { $0.scheduleTask(.endTransaction(self)) }
         return true
     }
 
@@ -286,7 +287,7 @@ final class TransactionEnd: CommitWaiter {
     /// Whether the commit may take more than one tick.
     private func mayTakeSeveralTicks(in node: Node) -> Bool {
         let entryCount = publishes.reduce(settlements.count) { $0 + max(1, $1.queues.count) }
-        return entryCount > node.slice(Limits.sliceEntries) || settlements.contains(where: isDeadLetter)
+        return entryCount > node.sliceLimit(Limits.sliceEntries) || settlements.contains(where: isDeadLetter)
     }
 
     /// Whether a settlement dead-letters its message. That may have to wait for a later tick, because each tick has a
@@ -344,7 +345,7 @@ final class TransactionEnd: CommitWaiter {
         // Nil if the channel is closed. In that case it has requeued its deliveries, except those that a commit
         // settles.
         let channel = openChannel(in: node)
-        var budget = node.slice(Limits.sliceEntries)
+        var budget = node.sliceLimit(Limits.sliceEntries)
         applyPublishes(from: channel, budget: &budget, in: node)
         while budget > 0, let next = settlements.first {
             if isCommit, isDeadLetter(next), let wait = waitToDeadLetter(next.delivery, in: node) { return wait }
@@ -387,17 +388,17 @@ final class TransactionEnd: CommitWaiter {
         // Do not count a relayed publish again: the sending node has already counted it.
         if publish.route.isRelayed { node.statistics.exclude(MessageCounters(publish: 1)) }
         for queue in publish.queues {
-            isAbout(to: queue)
-            isAboutToFill(queue, bodyBytes: publish.message.bodyBytes)
+            willChange(queue)
+            willEnqueue(in: queue, bodyBytes: publish.message.bodyBytes)
         }
         node.publish(publish, from: .commit(self, channel))
-        if isRepeated { for queue in publish.queues { queue.classic?.markLast() } }
+        if isRepeated { for queue in publish.queues { queue.classic?.markLastRedelivered() } }
     }
 
     private func carryOut(_ pending: PendingSettlement, on channel: Channel?, in node: Node) {
         let queue = pending.delivery.queue.takeUnretainedValue()
         guard queue.isLocal else { return settlementsToForward.append(pending) }
-        isAbout(to: queue)
+        willChange(queue)
         guard let channel else { return node.settle(pending.delivery.entry, of: queue, pending.settlement) }
         if let heldDelivery = channel.unacked.settle(pending.delivery.tag, from: .pending) {
             channel.apply(pending.settlement, to: heldDelivery)
@@ -419,7 +420,7 @@ final class TransactionEnd: CommitWaiter {
         guard !entry.isRelayed, !queue.isStale(entry) else { return nil }
         guard entry.isCold else {
             let hasAllChunks = node.store.bodies.hasChunks(
-                of: entry.record, ready: { [self] node in node.later(.endTransaction(self)) })
+                of: entry.record, ready: { [self] node in node.scheduleTask(.endTransaction(self)) })
             return hasAllChunks ? nil : .reading
         }
         readBackNextSettlement(entry, tag: delivery.tag, from: classic, in: node)
@@ -438,7 +439,7 @@ final class TransactionEnd: CommitWaiter {
                 settlements[place].delivery.entry = warmEntry
                 if let channel = openChannel(in: node) { _ = channel.unacked.update(tag) { _ in warmEntry } }
             }
-            node.later(.endTransaction(self))
+            node.scheduleTask(.endTransaction(self))
         }
     }
 
@@ -449,14 +450,14 @@ final class TransactionEnd: CommitWaiter {
 
     /// Call before the commit changes a local queue. If the queue is mirrored, its changes are held back from the
     /// mirrors until the commit is durable.
-    func isAbout(to queue: Queue) {
+    func willChange(_ queue: Queue) {
         guard let leader = queue.mirrorLeader, leader.holdBack(for: self) else { return }
         heldBackLeaders.append(leader)
     }
 
     /// Call before the commit puts a message into a queue. If the commit takes several ticks, this marks the message as
     /// uncommitted in that queue.
-    func isAboutToFill(_ queue: Queue, bodyBytes: Int) {
+    func willEnqueue(in queue: Queue, bodyBytes: Int) {
         guard let number, let classic = queue.classic else { return }
         let isFirstMessage = classic.openCommits.add(classic.lastArrival + 1, bodyBytes: bodyBytes, of: number)
         if isFirstMessage { filledQueues.append(queue) }
@@ -535,16 +536,16 @@ final class TransactionEnd: CommitWaiter {
     /// settlements. Returns true if everything is done, or if it must wait until a large body has been sent.
     private func forwardSlice(in node: Node) -> Bool {
         let channel = openChannel(in: node)
-        for _ in 0..<min(returns.count, node.slice(Limits.sliceEntries)) {
+        for _ in 0..<min(returns.count, node.sliceLimit(Limits.sliceEntries)) {
             if let channel, channel.sending != nil {
                 // The body of the previous return is going out. Nothing else may be sent on the channel until then.
-                channel.heldEnd = self
+                channel.heldCommit = self
                 return true
             }
             carryOut(returns.removeFirst(), from: channel, in: node)
         }
         guard returns.isEmpty else { return false }
-        for _ in 0..<min(settlementsToForward.count, node.slice(Limits.sliceEntries)) {
+        for _ in 0..<min(settlementsToForward.count, node.sliceLimit(Limits.sliceEntries)) {
             forward(settlementsToForward.removeFirst(), on: channel, in: node)
         }
         guard settlementsToForward.isEmpty else { return false }
@@ -572,8 +573,8 @@ final class TransactionEnd: CommitWaiter {
         }
         guard let heldDelivery = channel.unacked.settle(delivery.tag, from: .pending) else { return }
         // The quorum queue gets this settlement through the outbox.
-        guard Preparation.lasting(settlement, of: delivery) == nil else {
-            return channel.conclude(settlement, of: heldDelivery)
+        guard Preparation.finalSettlement(settlement, of: delivery) == nil else {
+            return channel.finishSettlement(settlement, of: heldDelivery)
         }
         if !queue.isLocal, !forwardedTo.contains(where: { $0 === queue }) { forwardedTo.append(queue) }
         channel.apply(settlement, to: heldDelivery)
@@ -581,7 +582,7 @@ final class TransactionEnd: CommitWaiter {
 
     /// Commits what was settled through the relays that were kept, and closes their channels.
     private func releaseRelays() {
-        for (relay, relayChannel) in keptChannels { relay.letGo(relayChannel) }
+        for (relay, relayChannel) in keptChannels { relay.closeKeptChannel(relayChannel) }
         keptChannels = []
     }
 

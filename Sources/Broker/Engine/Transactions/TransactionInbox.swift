@@ -30,7 +30,7 @@ final class TransactionInbox {
     /// Records, as part of the commit, that transactions up to this one have been applied.
     func write(_ transaction: UInt64, in node: Node) {
         guard transaction > mark else { return }
-        node.keep([], in: marks, as: transaction)
+        node.storeInternalMessage([], in: marks, as: transaction)
         while marks.readyCount > 1, let olderMark = marks.removeFirst() { node.drop(olderMark, of: marks.queue) }
     }
 
@@ -38,6 +38,6 @@ final class TransactionInbox {
     func leave(in node: Node) {
         applying = nil
         guard !waiting.isEmpty else { return }
-        node.later(.endTransaction(waiting.removeFirst()))
+        node.scheduleTask(.endTransaction(waiting.removeFirst()))
     }
 }

@@ -8,16 +8,16 @@ extension TransactionOutbox {
     /// Sends the steps that the relay has room for. At the home they form a single transaction.
     func send(to home: UInt32, from firstStep: Int) {
         guard let (relay, channel) = connect(to: home) else {
-            if areTargetsDeleted { return isTaken() }
+            if areTargetsDeleted { return stepsWereStored() }
             stopWaiting(for: home)
             return node.rollForward.retryLater(in: node)
         }
         var nextStep = firstStep
         // If sending stops early, remember where to resume.
         defer { if case .sending = phase { phase = .sending(next: nextStep) } }
-        let end = min(steps.count, firstStep + node.slice(Limits.sliceEntries))
+        let end = min(steps.count, firstStep + node.sliceLimit(Limits.sliceEntries))
         while nextStep < end {
-            // `hasRoom` resumes sending.
+            // `relayHasRoomAgain` resumes sending.
             guard !relay.isBackedUp else { return }
             switch steps[nextStep] {
             case .message(let message, _): guard send(message, on: channel, of: relay) else { return }
@@ -28,12 +28,12 @@ extension TransactionOutbox {
             }
             nextStep += 1
         }
-        guard nextStep == steps.count else { return node.rollForward.note(self) }
+        guard nextStep == steps.count else { return node.rollForward.schedule(self) }
         phase = .sent
         if case .end(let lastTransaction)? = steps.last { repeatsUpTo = max(repeatsUpTo, lastTransaction) }
         relay.commit(channel, for: self)
         #if PLANTED_FAULTS
-            if node.plantedFault == .settleWhenSent { isTaken() }
+            if node.plantedFault == .settleWhenSent { stepsWereStored() }
         #endif
     }
 
@@ -47,7 +47,7 @@ extension TransactionOutbox {
         }
         for start in stride(from: 0, to: message.targets.count, by: Limits.relayQueues) {
             let targets = message.targets[start..<min(start + Limits.relayQueues, message.targets.count)]
-            for target in targets { if let queue = node.queue(id: target) { relay.needs(queue) } }
+            for target in targets { if let queue = node.queue(id: target) { relay.requireMetadata(for: queue) } }
             node.store.memory.retain(entry.record)
             relay.outbox.append(
                 entry.record, bodyBytes: Int(entry.bodyBytes), for: Array(targets), on: channel.number,
@@ -79,8 +79,8 @@ extension TransactionOutbox {
     }
 
     /// The relay has room again.
-    func hasRoom() {
-        if case .sending = phase, !steps.isEmpty { node.rollForward.note(self) }
+    func relayHasRoomAgain() {
+        if case .sending = phase, !steps.isEmpty { node.rollForward.schedule(self) }
     }
 
     // MARK: To a quorum queue
@@ -89,7 +89,7 @@ extension TransactionOutbox {
     func send(toQuorumQueue id: UInt64) {
         guard let queue = node.quorum.queue(id), !queue.isDeleted else {
             // The queue is deleted, so treat the steps as done.
-            return isTaken()
+            return stepsWereStored()
         }
         guard isInMemory() else { return }
         phase = .sent
@@ -137,7 +137,7 @@ extension TransactionOutbox {
         let shape = node.store.shape(of: entry.record)
         for index in 0..<shape.chunkCount {
             let memory = node.store.bodies.chunkMemory(index, of: entry.record, shape) { [self] node in
-                node.rollForward.note(self)
+                node.rollForward.schedule(self)
             }
             if memory == nil { hasAllChunks = false }
         }

@@ -32,7 +32,7 @@ final class TransactionOutbox: CommitWaiter {
     /// Unowned: the node outlives everything it owns.
     unowned(unsafe) let node: Node
     /// Whether `RollForward` has scheduled this outbox to run.
-    var isNoted = false
+    var isScheduled = false
 
     /// The last transaction that is durable here, and the last one that the participant has stored.
     private var lastDurable: UInt64 = 0
@@ -82,7 +82,7 @@ final class TransactionOutbox: CommitWaiter {
     // MARK: In
 
     /// Writes a transaction's manifest in the current commit, and returns the transaction's number. Once the commit is
-    /// durable, `isDurable` is called with it.
+    /// durable, `markDurable` is called with it.
     func post(_ manifest: OutboxManifest, of end: TransactionEnd, isAwaited: Bool) -> UInt64 {
         let number = writeManifest(manifest)
         waiting.append((number, end, isAwaited))
@@ -109,15 +109,15 @@ final class TransactionOutbox: CommitWaiter {
         // journal was lost.
         let wallMicroseconds = node.wallMilliseconds * 1_000
         let number = max(messages.lastSequence + 1, manifests.lastSequence + 1, wallMicroseconds)
-        node.keep(manifest.bytes, in: manifests, as: number)
+        node.storeInternalMessage(manifest.bytes, in: manifests, as: number)
         messages.lastSequence = number
         return number
     }
 
     /// Called when the transactions up to `number` are durable on this node, so that they may be sent.
-    func isDurable(upTo number: UInt64) {
+    func markDurable(upTo number: UInt64) {
         lastDurable = max(lastDurable, number)
-        node.rollForward.note(self)
+        node.rollForward.schedule(self)
     }
 
     /// The two queues have been restored from the journal.
@@ -127,7 +127,7 @@ final class TransactionOutbox: CommitWaiter {
         repeatsUpTo = lastDurable
         // Transient messages are lost, but manifests still name them: their sequences must not be used again.
         messages.lastSequence = max(messages.lastSequence, manifests.lastSequence)
-        node.rollForward.note(self)
+        node.rollForward.schedule(self)
     }
 
     // MARK: Out
@@ -163,7 +163,7 @@ final class TransactionOutbox: CommitWaiter {
         phase = .sending(next: 0)
         var bytes = 0
         var place = manifests.ready.firstPlace(from: lastStored + 1) { $0.sequence }
-        while place < manifests.ready.count, steps.count < node.slice(Limits.rolledForwardSteps),
+        while place < manifests.ready.count, steps.count < node.sliceLimit(Limits.rolledForwardSteps),
             bytes < Limits.rolledForwardBytes
         {
             let manifest = manifests.ready[place]
@@ -235,7 +235,7 @@ final class TransactionOutbox: CommitWaiter {
         queue.fetch(coldEntries) { [self] fetch in
             isFetching = false
             for (index, entry) in coldEntries.enumerated() { queue.warm(entry, from: fetch, index) }
-            node.rollForward.note(self)
+            node.rollForward.schedule(self)
         }
     }
 
@@ -255,7 +255,7 @@ final class TransactionOutbox: CommitWaiter {
         let hasSentAllRestored =
             firstUnsentPlace == manifests.ready.count || manifests.ready[firstUnsentPlace].sequence > lastRestored
         guard hasSentAllRestored else { return }
-        for name in inDoubt { node.quorum.queue(id)?.tell { $0.abort(name) } }
+        for name in inDoubt { node.quorum.queue(id)?.addCommand { $0.abort(name) } }
         inDoubt = []
     }
 
@@ -315,18 +315,18 @@ final class TransactionOutbox: CommitWaiter {
     func partEnded(isDone: Bool, in node: Node) {
         guard case .sent = phase else { return }
         guard isDone else { return lost() }
-        isTaken()
+        stepsWereStored()
     }
 
     /// The participant has stored all current steps, or does not exist any more.
-    func isTaken() {
+    func stepsWereStored() {
         guard case .end(let lastTransaction)? = steps.last else { return }
         if isUncertain { noteUncertain() }
         isUncertain = false
         lastStored = lastTransaction
         phase = .settling(next: 0)
         abortUncommitted()
-        node.rollForward.note(self)
+        node.rollForward.schedule(self)
         let storedCount = waiting.firstIndex { $0.transaction > lastTransaction } ?? waiting.count
         let storedCommits = waiting.prefix(storedCount)
         waiting.removeFirst(storedCount)
@@ -335,7 +335,7 @@ final class TransactionOutbox: CommitWaiter {
 
     /// Removes the messages that have been sent, in slices.
     private func removeSentMessages(from first: Int) {
-        let end = min(steps.count, first + node.slice(Limits.sliceEntries))
+        let end = min(steps.count, first + node.sliceLimit(Limits.sliceEntries))
         for step in steps[first..<end] {
             // Transient messages are gone after a restart.
             guard case .message(let message, _) = step, messages.entry(message.sequence) != nil else { continue }
@@ -344,7 +344,7 @@ final class TransactionOutbox: CommitWaiter {
                 dropFirst(of: messages)
             }
         }
-        node.rollForward.note(self)
+        node.rollForward.schedule(self)
         guard end == steps.count else {
             phase = .settling(next: end)
             return

@@ -42,7 +42,7 @@ package final class ClusterDirectory: Sendable {
             if storedNodeCount == nil {
                 try SystemCall.replace(Self.fileName(path), with: "\(nodes)\n\(Self.firstStartMarker)\n", in: path)
             } else {
-                try noteBeginning()
+                try markFirstStartComplete()
                 try checkMajority()
                 try recordLostJournals()
             }
@@ -78,7 +78,7 @@ package final class ClusterDirectory: Sendable {
     /// If every node has a journal, records that fact on disk. From then on, a missing journal counts as lost. Call
     /// this once all nodes are serving.
     /// - Throws: The system's error.
-    package func noteBeginning() throws(StorageError) {
+    package func markFirstStartComplete() throws(StorageError) {
         guard !hasBegun.withLock({ $0 }), try nodesWithJournal().count == members.count else { return }
         try SystemCall.replace(Self.fileName(path), with: "\(members.count)\n", in: path)
         hasBegun.withLock { $0 = true }

@@ -199,7 +199,7 @@ package final class DataDirectory: Sendable {
         do throws(JournalDamage) {
             recovered = try reader.finish()
         } catch {
-            throw damaged(error)
+            throw storageError(for: error)
         }
         // A new journal begins at a random position; see `JournalReader.nextBatch`. Positions stay below 2^62.
         if recovered.end == .zero { recovered.end = JournalPosition(UInt64.random(in: 0..<1 << 60)) }
@@ -229,7 +229,7 @@ package final class DataDirectory: Sendable {
                     try reader.read(segment: number, UnsafeRawBufferPointer(bytes), visit)
                 }
             } catch {
-                throw damaged(error)
+                throw storageError(for: error)
             }
             // Unreadable bytes are a torn end only if no whole batch follows them. Otherwise they are damage, which is
             // not cut off, so that the next start finds it too.
@@ -246,14 +246,14 @@ package final class DataDirectory: Sendable {
     }
 
     /// The error message for damage in the journal.
-    func damaged(_ damage: JournalDamage) -> StorageError {
+    func storageError(for damage: JournalDamage) -> StorageError {
         StorageError(
             "\(file(of: damage.segment)) is damaged at byte \(damage.offset): \(damage.reason). Nothing was changed. Restore "
                 + "\(path) from a copy, or start with --salvage to go on without what cannot be read.")
     }
 
     /// The error message for a lost journal.
-    package var isGone: StorageError {
+    package var missingJournalError: StorageError {
         StorageError(
             "\(path) holds no journal, though the rest of the cluster has been used. Restore it from a copy, or start with "
                 + "--salvage: the node begins anew with what was agreed upon, and without what was in classic queues on it."

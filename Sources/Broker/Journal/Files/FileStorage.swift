@@ -41,7 +41,7 @@ package final class FileStorage: Storage, @unchecked Sendable {
     /// Creates a storage in a directory. `post` must run its closure on the owner's event loop. `roomBytes` is the size
     /// of the file that is preallocated for the next segment.
     package init(
-        _ directory: DataDirectory, sync: Sync, roomBytes: Int = room(for: Journal.segmentBytes),
+        _ directory: DataDirectory, sync: Sync, roomBytes: Int = preallocatedBytes(for: Journal.segmentBytes),
         post: @escaping @Sendable (@escaping @Sendable () -> Void) -> Void
     ) {
         self.directory = directory
@@ -80,7 +80,7 @@ package final class FileStorage: Storage, @unchecked Sendable {
         read(completed) { [segmentFiles, directory] in
             fetch.carryOut(
                 { (segment, offset, target) throws(StorageError) in try segmentFiles.read(segment, offset, target) },
-                describe: directory.damaged)
+                describe: directory.storageError(for:))
         }
     }
 
@@ -89,7 +89,7 @@ package final class FileStorage: Storage, @unchecked Sendable {
         read(completed) { [segmentFiles, directory] in
             contents.carryOut(
                 { () throws(StorageError) in try segmentFiles.readAll(contents.segment, byteCount) },
-                describe: directory.damaged)
+                describe: directory.storageError(for:))
         }
     }
 
@@ -182,7 +182,7 @@ package final class FileStorage: Storage, @unchecked Sendable {
 
     /// The number of bytes to preallocate for a segment. This is a little more than `segmentBytes`, because a segment's
     /// last batch extends beyond that limit.
-    package static func room(for segmentBytes: Int) -> Int { segmentBytes + segmentBytes / 32 }
+    package static func preallocatedBytes(for segmentBytes: Int) -> Int { segmentBytes + segmentBytes / 32 }
 
     private var preparedName: String { directory.path + "/prepared" }
 

@@ -83,7 +83,7 @@ public struct Journal {
     }
 
     /// Advances ``appended`` without storing a record, so that a confirm still waits until the storage has answered.
-    public mutating func pass(byteCount: Int) {
+    public mutating func advanceWithoutStoring(byteCount: Int) {
         appended = JournalPosition(appended.rawValue + UInt64(max(byteCount, 1)))
     }
 

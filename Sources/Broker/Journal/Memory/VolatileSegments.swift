@@ -4,8 +4,8 @@
 /// only advances an offset. When the active segment becomes empty, filling restarts at its beginning, so a queue whose
 /// consumers keep up reuses the same few cache lines.
 ///
-/// A record that outlives its neighbours keeps a whole segment in memory. `isLone` detects this, and the record's owner
-/// may then call `relocate`.
+/// A record that outlives its neighbours keeps a whole segment in memory. `isWorthRelocating` detects this, and the
+/// record's owner may then call `relocate`.
 ///
 /// Not thread-safe: it belongs to one node's loop.
 public final class VolatileSegments {
@@ -145,7 +145,7 @@ public final class VolatileSegments {
     }
 
     /// Whether less than a quarter of the record's segment is still in use, so that the record is worth relocating.
-    public func isLone(_ record: RecordPosition) -> Bool {
+    public func isWorthRelocating(_ record: RecordPosition) -> Bool {
         let slot = record.segment
         return slot != active && slot != relocationSlot && segments[slot].live < segments[slot].capacity / 4
     }

@@ -13,7 +13,7 @@ final class ClusterEvents: Sendable {
     static var now: Instant { Instant(nanoseconds: DispatchTime.now().uptimeNanoseconds) }
 
     /// Records an event that happens now.
-    func note(
+    func record(
         _ kind: ClusterTimeline.Event.Kind, _ node: String, fault: Fault? = nil, isInjected: Bool = false,
         text: String = ""
     ) {

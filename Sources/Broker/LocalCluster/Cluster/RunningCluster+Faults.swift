@@ -9,7 +9,7 @@ extension RunningCluster: FaultInjecting {
 
     var faultState: FaultState {
         FaultState(
-            nodes: nodes.map { FaultState.Node(name: $0.name, state: $0.state.fault) },
+            nodes: nodes.map { FaultState.Node(name: $0.name, state: $0.state.nodeState) },
             links: links.all.map { link in
                 FaultState.Link(
                     between: [name(link.ends.low), name(link.ends.high)], isCut: link.isCut,
@@ -44,26 +44,26 @@ extension RunningCluster: FaultInjecting {
         switch fault {
         case .crash, .powerLoss:
             if phase == .dead { throw refuse("it is dead already; restart it") }
-            timeline.note(
+            timeline.record(
                 .nodeDown, node.name, fault: .node(node.name, fault),
                 text: fault == .crash ? "crashed" : "lost its power")
-            if let error = await end(node, losesPower: fault == .powerLoss) { throw refuse(error.description) }
+            if let error = await crash(node, losesPower: fault == .powerLoss) { throw refuse(error.description) }
         case .pause:
             if phase == .dead { throw refuse("it is dead; restart it") }
             if phase == .paused { throw refuse("it is paused already") }
-            timeline.note(.nodeDown, node.name, fault: .node(node.name, fault), text: "paused")
+            timeline.record(.nodeDown, node.name, fault: .node(node.name, fault), text: "paused")
             await node.pause()
             changes.fire()
         case .resume:
             if phase != .paused { throw refuse(phase == .dead ? "it is dead; restart it" : "it is not paused") }
-            timeline.note(.nodeUp, node.name, fault: .node(node.name, fault), text: "goes on")
+            timeline.record(.nodeUp, node.name, fault: .node(node.name, fault), text: "goes on")
             await node.resume()
         case .isolate:
             links.change({ $0.has(node.number) }, { $0.isCut = true })
-            timeline.note(.cut, node.name, fault: .node(node.name, fault))
+            timeline.record(.cut, node.name, fault: .node(node.name, fault))
         case .heal:
             links.change({ $0.has(node.number) }, { $0.heal() })
-            timeline.note(.healed, node.name, fault: .node(node.name, fault))
+            timeline.record(.healed, node.name, fault: .node(node.name, fault))
         case .restart:
             try await restart(node, refuse)
         }
@@ -72,7 +72,7 @@ extension RunningCluster: FaultInjecting {
     private func restart(_ node: LocalNode, _ refuse: (String) -> EndpointError) async throws(EndpointError) {
         do {
             if node.state.phase != .dead {
-                timeline.note(.nodeDown, node.name, fault: .node(node.name, .restart), text: "stopped")
+                timeline.record(.nodeDown, node.name, fault: .node(node.name, .restart), text: "stopped")
                 try await stop(node)
             }
             try await begin(node)
@@ -96,7 +96,8 @@ extension RunningCluster: FaultInjecting {
             }
         }
         let text = fault == .slow ? "the link to \(other.name): slow" : "the link to \(other.name)"
-        timeline.note(fault == .heal ? .healed : .cut, one.name, fault: .link(one.name, other.name, fault), text: text)
+        timeline.record(
+            fault == .heal ? .healed : .cut, one.name, fault: .link(one.name, other.name, fault), text: text)
     }
 }
 
@@ -110,7 +111,7 @@ extension ClusterLinks.Link {
 
 extension LocalNode.View {
     /// The state as users see it.
-    var fault: NodeState {
+    var nodeState: NodeState {
         switch phase {
         case .dead: wasStopped ? .stopped : .crashed
         case .paused: .paused

@@ -49,7 +49,7 @@ extension RunningCluster: TimelineRecording {
         }
         return ClusterTimeline(
             now: now.milliseconds, wallClock: wallClock,
-            nodes: nodes.map { ClusterTimeline.Node(name: $0.name, state: $0.state.fault) }, queues: queues,
+            nodes: nodes.map { ClusterTimeline.Node(name: $0.name, state: $0.state.nodeState) }, queues: queues,
             events: Self.merge(
                 timeline.since(start), readings, of: queues, metadataLeader: views.first(where: \.leadsMetadata)?.node),
             clients: clients.withLock { $0 }?())

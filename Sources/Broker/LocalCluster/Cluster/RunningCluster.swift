@@ -94,7 +94,7 @@ package final class RunningCluster: Sendable {
             }
             try cluster.checkMajority()
             try await cluster.waitUntilListening()
-            try cluster.directory.noteBeginning()
+            try cluster.directory.markFirstStartComplete()
         } catch {
             try? await cluster.stop()
             throw error
@@ -147,7 +147,7 @@ package final class RunningCluster: Sendable {
     }
 
     /// Tells the reader of `changesOfNodes` that a node has ended.
-    func hasEnded(_ node: LocalNode) {
+    func announceEnd(of node: LocalNode) {
         nodeChangesContinuation.yield((node: Int(node.number) - 1, isAlive: false))
     }
 
@@ -161,13 +161,13 @@ package final class RunningCluster: Sendable {
 
     private func recordInTimeline(changeOf node: LocalNode, from before: LocalNode.View, to now: LocalNode.View) {
         if before.phase == .dead {
-            timeline.note(.nodeUp, node.name, isInjected: hasStarted.withLock { $0 }, text: "started")
+            timeline.record(.nodeUp, node.name, isInjected: hasStarted.withLock { $0 }, text: "started")
         }
         if now.isServing, !before.isServing {
             let isFirst = nodesThatHaveServed.withLock { $0.insert(node.name).inserted }
-            timeline.note(.nodeServing, node.name, text: isFirst ? "accepts clients" : "")
+            timeline.record(.nodeServing, node.name, text: isFirst ? "accepts clients" : "")
         }
-        if before.isServing, !now.isServing, now.isInMinority { timeline.note(.minority, node.name) }
+        if before.isServing, !now.isServing, now.isInMinority { timeline.record(.minority, node.name) }
     }
 
     /// Ends a node whose disk has failed: it cannot take part in the cluster any more.
@@ -175,8 +175,8 @@ package final class RunningCluster: Sendable {
         await changeLock.enter()
         defer { changeLock.leave() }
         guard !hasStopped.withLock({ $0 }), node.state.phase != .dead else { return }
-        await end(node, losesPower: false)
-        timeline.note(.nodeDown, node.name, text: "its disk failed")
+        await crash(node, losesPower: false)
+        timeline.record(.nodeDown, node.name, text: "its disk failed")
     }
 
     // MARK: Addresses and endpoints
@@ -232,7 +232,7 @@ package final class RunningCluster: Sendable {
         guard node.state.phase != .dead else { return }
         defer {
             links.ended(node.number, inOrder: true)
-            hasEnded(node)
+            announceEnd(of: node)
         }
         try await node.stop()
     }
@@ -240,11 +240,11 @@ package final class RunningCluster: Sendable {
     /// Ends a node as if its process had died, or its machine had lost power. Returns an error if simulating the power
     /// loss on the node's files failed.
     @discardableResult
-    func end(_ node: LocalNode, losesPower: Bool) async -> StorageError? {
+    func crash(_ node: LocalNode, losesPower: Bool) async -> StorageError? {
         let files = await node.crash()
         // The other nodes see their links close at once.
         links.ended(node.number)
-        defer { hasEnded(node) }
+        defer { announceEnd(of: node) }
         guard let files else { return nil }
         let tornBytes = Int.random(in: 0...Self.maxTornBytes)
         return await withCheckedContinuation { continuation in

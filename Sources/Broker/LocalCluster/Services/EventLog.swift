@@ -64,7 +64,7 @@ package final class EventLog: Sendable {
     private static let maxFileBytes = 4 << 20
 
     /// Records an event of a broker.
-    package func note(_ event: BrokerEvent, of node: String) {
+    package func record(_ event: BrokerEvent, of node: String) {
         guard logger.logLevel <= event.level.level else { return }
         let nodeEvent = NodeEvent(event: event, node: node)
         let (startsInterval, isNew) = count(nodeEvent)
@@ -90,7 +90,7 @@ package final class EventLog: Sendable {
     }
 
     /// Writes a line regardless of the limit on events. Use this only for lines that no client can cause.
-    package func tell(_ level: Logger.Level, _ text: String) {
+    package func writeAlways(_ level: Logger.Level, _ text: String) {
         queue.async { self.logger.log(level: level, "\(text)") }
     }
 

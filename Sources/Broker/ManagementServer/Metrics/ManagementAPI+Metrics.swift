@@ -23,7 +23,7 @@ extension ManagementAPI {
 
     private func text(of scrape: Scrape) async throws -> MetricsText {
         var figures = try await ownNode().figures(ofQueues: scrape.readsQueues, ofClients: scrape.readsClients)
-        figures.node = withProcess([figures.node])[0]
+        figures.node = addingProcessStatistics(to: [figures.node])[0]
         return scrape.text(of: figures)
     }
 

@@ -34,7 +34,7 @@ extension RaftGroup {
         let durableCount = pendingWrites.firstIndex { $0.ticket > ticket } ?? pendingWrites.count
         for write in pendingWrites[..<durableCount] { durableIndex = max(durableIndex, write.lastIndex) }
         pendingWrites.removeFirst(durableCount)
-        release(now: now, into: &output)
+        sendHeldMessages(now: now, into: &output)
         if role == .leader { advanceCommit(now: now) }
         if isReplyOwed { isReplyDue = true }
     }
@@ -80,22 +80,22 @@ extension RaftGroup {
     mutating func hold(_ promise: HeldMessage.Promise) {
         // Unwritten changes will be part of the next write.
         let awaitedTicket = hasUnwritten ? lastTicket + 1 : lastTicket
-        held.append(HeldMessage(promise: promise, term: term, ticket: awaitedTicket))
+        heldMessages.append(HeldMessage(promise: promise, term: term, ticket: awaitedTicket))
         needsFlush = true
     }
 
     /// Sends the held promises whose writes are now durable, and drops the promises of earlier terms.
-    mutating func release(now: UInt64, into output: inout RaftOutput) {
-        guard !held.isEmpty else { return }
-        let duePromises = held.filter { $0.ticket <= durableTicket }
-        held.removeAll { $0.ticket <= durableTicket || $0.term < term }
+    mutating func sendHeldMessages(now: UInt64, into output: inout RaftOutput) {
+        guard !heldMessages.isEmpty else { return }
+        let duePromises = heldMessages.filter { $0.ticket <= durableTicket }
+        heldMessages.removeAll { $0.ticket <= durableTicket || $0.term < term }
         for message in duePromises where message.term == term {
             switch message.promise {
             case .vote(let candidate):
                 let grant = VoteReply(isPreVote: false, candidacy: term, isGranted: true)
                 reply(grant, to: candidate, into: &output)
             case .candidacy(let isTransfer):
-                if role == .candidate { stand(isTransfer: isTransfer, now: now, into: &output) }
+                if role == .candidate { requestVotes(isTransfer: isTransfer, now: now, into: &output) }
             }
         }
     }

@@ -7,14 +7,14 @@ extension RaftGroup {
     }
 
     mutating func campaign(_ kind: Campaign, now: UInt64, into output: inout RaftOutput) {
-        guard mayStand else { return retire(now: now, into: &output) }
+        guard mayCampaign else { return retire(now: now, into: &output) }
         // Do not stand for election while a snapshot is being installed, because the log is about to be replaced and
         // does not show what this member has. The election timer is set again afterwards.
         guard !isInstallingSnapshot, term < RaftBounds.max - 1 else { return electionDeadline = nil }
         awaitElection(now: now)
         // A member that stands for election no longer trusts the leader it knew.
         if kind == .preVote { setLeader(nil, into: &output) }
-        granted = []
+        grantingVoters = []
         if kind == .preVote {
             role = .preCandidate
             sendVoteRequests(VoteRequest(isPreVote: true, isTransfer: false, last: log.last), into: &output)
@@ -47,7 +47,7 @@ extension RaftGroup {
     }
 
     /// Requests votes and counts the candidate's own vote. Called once the candidate's hard state and log are durable.
-    mutating func stand(isTransfer: Bool, now: UInt64, into output: inout RaftOutput) {
+    mutating func requestVotes(isTransfer: Bool, now: UInt64, into output: inout RaftOutput) {
         sendVoteRequests(VoteRequest(isPreVote: false, isTransfer: isTransfer, last: log.last), into: &output)
         countVote(of: member, now: now, into: &output)
     }
@@ -60,7 +60,7 @@ extension RaftGroup {
         let canVoteForCandidate = vote == candidate || isVoteAvailable
         let isGranted = canVoteForCandidate && isUpToDate(request.last)
         guard isGranted else {
-            if let peer = progressIndex(of: candidate) { nudge(peer, now: now) }
+            if let peer = progressIndex(of: candidate) { scheduleProbe(of: peer, now: now) }
             let refusal = VoteReply(isPreVote: false, candidacy: term, isGranted: false)
             return reply(refusal, to: candidate, into: &output)
         }
@@ -69,7 +69,7 @@ extension RaftGroup {
             isHardStateUnwritten = true
             if role == .preCandidate { role = .follower }
             armElectionTimer(settings.electionTimeout, now: now)
-            if !mayStand, !isRetiring { electionDeadline = nil }
+            if !mayCampaign, !isRetiring { electionDeadline = nil }
         }
         hold(.vote(candidate))
     }
@@ -88,7 +88,7 @@ extension RaftGroup {
         // A leader that stands for election no longer leads.
         if candidate == leader, candidateTerm >= term { loseLeader(now: now, into: &output) }
         let isGranted = candidateTerm >= term && !hasLiveLeader && isUpToDate(request.last)
-        if let peer = progressIndex(of: candidate) { nudge(peer, now: now) }
+        if let peer = progressIndex(of: candidate) { scheduleProbe(of: peer, now: now) }
         let answer = VoteReply(isPreVote: true, candidacy: candidateTerm + 1, isGranted: isGranted)
         reply(answer, to: candidate, into: &output)
     }
@@ -107,8 +107,8 @@ extension RaftGroup {
     }
 
     private mutating func countVote(of voter: MemberID, now: UInt64, into output: inout RaftOutput) {
-        if !granted.contains(voter) { granted.append(voter) }
-        let votes = granted.count { membership.isVoter($0) }
+        if !grantingVoters.contains(voter) { grantingVoters.append(voter) }
+        let votes = grantingVoters.count { membership.isVoter($0) }
         guard votes >= membership.majority else { return }
         if role == .preCandidate {
             campaign(.vote, now: now, into: &output)
@@ -125,8 +125,8 @@ extension RaftGroup {
     private mutating func becomeLeader(now: UInt64, into output: inout RaftOutput) {
         role = .leader
         electionDeadline = nil
-        granted = []
-        incoming = nil
+        grantingVoters = []
+        incomingSnapshot = nil
         setLeader(member, into: &output)
         uncommittedBytes = 0
         round = 0
@@ -152,7 +152,7 @@ extension RaftGroup {
         progress = []
         uncommittedBytes = 0
         quorumDeadline = nil
-        noticeDeadline = nil
+        commitUpdateDeadline = nil
         for read in reads { output.reads.append(RaftRead(group: id, context: read.context, index: nil)) }
         reads = []
     }

@@ -7,7 +7,7 @@ extension RaftGroup {
             needsFlush = true
         }
         // The next flush sends the new commit index to the followers.
-        if let deadline = noticeDeadline, deadline <= now { needsFlush = true }
+        if let deadline = commitUpdateDeadline, deadline <= now { needsFlush = true }
         for peer in progress.indices where progress[peer].isUp {
             if let retryAt = progress[peer].retryAt, retryAt <= now { retry(peer) }
         }
@@ -43,7 +43,7 @@ extension RaftGroup {
     mutating func stepDown(now: UInt64, into output: inout RaftOutput) {
         let peers = progress
         abortTransfer(into: &output)
-        isRetiring = !mayStand
+        isRetiring = !mayCampaign
         becomeFollower(term: term, now: now, into: &output)
         for peer in peers where peer.isUp { sendStatus(to: peer.member, into: &output) }
         needsFlush = true
@@ -88,7 +88,7 @@ extension RaftGroup {
 
     /// Runs the steps that wait for entries to be committed: answering reads and completing the removal of members.
     mutating func afterApplying(now: UInt64, into output: inout RaftOutput) {
-        defer { noteRemoval(into: &output) }
+        defer { reportOwnRemoval(into: &output) }
         if role == .leader {
             answerReads(into: &output)
             finishRemovals(now: now, into: &output)

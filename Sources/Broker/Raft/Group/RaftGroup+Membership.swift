@@ -79,7 +79,7 @@ extension RaftGroup {
 
     /// Emits a `RaftNotice` of the kind `removed` once, when this member has been removed and the other members no
     /// longer need it to tell them about the removal.
-    mutating func noteRemoval(into output: inout RaftOutput) {
+    mutating func reportOwnRemoval(into output: inout RaftOutput) {
         let isRemoved = isMemberApplied && !memberships.membership(at: appliedIndex).contains(member)
         guard isRemoved, role != .leader, !isRetiring else { return }
         isMemberApplied = false

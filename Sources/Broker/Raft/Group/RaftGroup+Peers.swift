@@ -38,7 +38,7 @@ extension RaftGroup {
             updateQuorumDeadline(now: now)
         } else if let leader, leader.node == node {
             isLeaderConfirmed = false
-            guard mayStand else { return }
+            guard mayCampaign else { return }
             // Wait just long enough that the followers do not all stand for election at once.
             electionWait = settings.failoverDelay
             armElectionTimer(electionWait, now: now)
@@ -55,7 +55,7 @@ extension RaftGroup {
         if role == .leader {
             guard let peer = progressIndex(of: peer) else { return }
             let isInStep = status.leader == member && status.last == log.last && status.commit >= commitIndex
-            if !isInStep || !isSettled(progress[peer]) { nudge(peer, now: now) }
+            if !isInStep || !expectsNoReply(from: progress[peer]) { scheduleProbe(of: peer, now: now) }
         } else if peer == leader, status.leader != peer {
             // The leader's own status says that it no longer leads.
             loseLeader(now: now, into: &output)

@@ -23,7 +23,7 @@ extension RaftGroup {
         needsFlush = false
         // Release the messages that waited for the disk before writing. Releasing one may begin a new term, which must
         // be part of this flush's write.
-        release(now: now, into: &output)
+        sendHeldMessages(now: now, into: &output)
         write(into: &output)
         if role == .leader {
             replicate(now: now, into: &output)
@@ -37,7 +37,7 @@ extension RaftGroup {
     func progressIndex(of peer: MemberID) -> Int? { progress.firstIndex { $0.member == peer } }
 
     /// Probes a peer again at the next flush to learn which entries it has, because it appears to be out of date.
-    mutating func nudge(_ peer: Int, now: UInt64) {
+    mutating func scheduleProbe(of peer: Int, now: UInt64) {
         guard progress[peer].isUp, progress[peer].state != .snapshot else { return }
         progress[peer].reprobe()
         needsFlush = true
@@ -50,7 +50,7 @@ extension RaftGroup {
         for peer in progress.indices where progress[peer].isUp {
             sendWhatIsNew(peer, batch: &batch, now: now, into: &output)
         }
-        if let deadline = noticeDeadline, deadline <= now { noticeDeadline = nil }
+        if let deadline = commitUpdateDeadline, deadline <= now { commitUpdateDeadline = nil }
         isRoundUnsent = false
         sendTimeoutNow(now: now, into: &output)
     }
@@ -62,7 +62,7 @@ extension RaftGroup {
             progress[peer].sendSnapshot(snapshot)
         }
         switch progress[peer].state {
-        case .snapshot: askForPiece(peer, now: now, into: &output)
+        case .snapshot: requestSnapshotPiece(for: peer, now: now, into: &output)
         case .probe:
             if progress[peer].isPaused { return sendIfRoundIsNew(peer, now: now, into: &output) }
             progress[peer].isPaused = true
@@ -71,7 +71,7 @@ extension RaftGroup {
             while progress[peer].next <= log.last.index, hasRoom(progress[peer].inflight) {
                 sendAppend(peer, isBare: false, batch: &batch, now: now, into: &output)
             }
-            let isCommitUpdateDue = if let noticeDeadline { noticeDeadline <= now } else { true }
+            let isCommitUpdateDue = if let commitUpdateDeadline { commitUpdateDeadline <= now } else { true }
             if progress[peer].sentCommit < commitIndex, isCommitUpdateDue {
                 sendAppend(peer, isBare: true, batch: &batch, now: now, into: &output)
             }
@@ -140,13 +140,13 @@ extension RaftGroup {
                 progress[peer].sendSnapshot(snapshot)
             }
         }
-        heard(peer, round: reply.round, now: now)
+        recordReply(from: peer, round: reply.round, now: now)
         advanceCommit(now: now)
     }
 
     mutating func receive(_ refusal: AppendRefusal, from peer: MemberID, now: UInt64) {
         guard role == .leader, let peer = progressIndex(of: peer), refusal.round <= round else { return }
-        heard(peer, round: refusal.round, now: now)
+        recordReply(from: peer, round: refusal.round, now: now)
         guard !isStale(refusal, from: peer) else { return }
         // The peer lacks entries that it has acknowledged, so its disk has lost them. Raft assumes that this never
         // happens, but without the reset such a peer would never catch up. If the refusal is merely late, a lower
@@ -169,7 +169,7 @@ extension RaftGroup {
 
     /// Whether the leader expects no more replies from a peer: the peer has all entries, knows the commit index and, if
     /// it is a voter, has confirmed the round that reads wait for.
-    func isSettled(_ peer: Progress) -> Bool {
+    func expectsNoReply(from peer: Progress) -> Bool {
         let isUpToDate = peer.match == log.last.index && peer.knownCommit >= commitIndex
         guard isUpToDate, peer.state == .replicate else { return false }
         return !peer.isVoter || peer.knownRound >= awaitedRound
@@ -179,9 +179,9 @@ extension RaftGroup {
     private var awaitedRound: UInt64 { reads.last?.round ?? 0 }
 
     /// Records a reply from a peer, and schedules a retry if more replies are expected.
-    mutating func heard(_ peer: Int, round: UInt64, now: UInt64) {
+    mutating func recordReply(from peer: Int, round: UInt64, now: UInt64) {
         progress[peer].knownRound = max(progress[peer].knownRound, round)
-        let isSettled = isSettled(progress[peer])
+        let isSettled = expectsNoReply(from: progress[peer])
         progress[peer].retryAt = isSettled ? nil : now + settings.retryInterval
     }
 
@@ -193,8 +193,8 @@ extension RaftGroup {
         guard newCommitIndex > commitIndex else { return }
         subtractCommittedBytes(through: newCommitIndex)
         commitIndex = newCommitIndex
-        if settings.commitNoticeDelay > 0, noticeDeadline == nil {
-            noticeDeadline = now + settings.commitNoticeDelay
+        if settings.commitUpdateDelay > 0, commitUpdateDeadline == nil {
+            commitUpdateDeadline = now + settings.commitUpdateDelay
         }
         needsFlush = true
     }

@@ -87,7 +87,7 @@ extension RaftGroup {
     // MARK: Sending
 
     /// Asks the owner for the piece that a follower needs next.
-    mutating func askForPiece(_ peer: Int, now: UInt64, into output: inout RaftOutput) {
+    mutating func requestSnapshotPiece(for peer: Int, now: UInt64, into output: inout RaftOutput) {
         guard !progress[peer].isPieceAwaited, let sentSnapshot = progress[peer].snapshot else { return }
         progress[peer].isPieceAwaited = true
         progress[peer].retryAt = now + settings.retryInterval
@@ -118,7 +118,7 @@ extension RaftGroup {
     mutating func receive(_ reply: SnapshotReply, from peer: MemberID, now: UInt64) {
         guard role == .leader, let peer = progressIndex(of: peer) else { return }
         // A snapshot reply confirms no round of reads.
-        heard(peer, round: 0, now: now)
+        recordReply(from: peer, round: 0, now: now)
         guard progress[peer].state == .snapshot, reply.index == progress[peer].snapshot?.position.index,
             reply.nextOffset <= progress[peer].snapshotEnd
         else { return }
@@ -134,7 +134,7 @@ extension RaftGroup {
     // MARK: Receiving
 
     /// Whether all pieces of a snapshot have arrived, and the owner is still installing it.
-    var isInstallingSnapshot: Bool { incoming?.isComplete ?? false }
+    var isInstallingSnapshot: Bool { incomingSnapshot?.isComplete ?? false }
 
     mutating func receive(_ chunk: SnapshotChunk, from sender: MemberID, now: UInt64, into output: inout RaftOutput) {
         guard role != .leader, leader == nil || leader == sender else { return }
@@ -146,7 +146,7 @@ extension RaftGroup {
             isReplyDue = true
             return
         }
-        if let current = incoming, current.isComplete {
+        if let current = incomingSnapshot, current.isComplete {
             return reply(to: sender, chunk, nextOffset: current.nextOffset, isComplete: true, into: &output)
         }
         continueTransfer(with: chunk, from: sender, into: &output)
@@ -157,19 +157,21 @@ extension RaftGroup {
         with chunk: SnapshotChunk, from sender: MemberID, into output: inout RaftOutput
     ) {
         // A piece at offset 0 always restarts the transfer, because the leader may have forgotten what it sent before.
-        let isSameTransfer = incoming?.mark == chunk.mark && incoming?.from == sender && incoming?.term == term
+        let isSameTransfer =
+            incomingSnapshot?.mark == chunk.mark && incomingSnapshot?.from == sender && incomingSnapshot?.term == term
         if chunk.offset == 0 {
-            incoming = IncomingSnapshot(mark: chunk.mark, from: sender, term: term)
+            incomingSnapshot = IncomingSnapshot(mark: chunk.mark, from: sender, term: term)
         } else if !isSameTransfer {
             // The earlier pieces of this snapshot are missing, so ask the leader to start again.
             return reply(to: sender, chunk, nextOffset: 0, isComplete: false, into: &output)
         }
-        guard var current = incoming, chunk.offset == current.nextOffset else {
-            return reply(to: sender, chunk, nextOffset: incoming?.nextOffset ?? 0, isComplete: false, into: &output)
+        guard var current = incomingSnapshot, chunk.offset == current.nextOffset else {
+            return reply(
+                to: sender, chunk, nextOffset: incomingSnapshot?.nextOffset ?? 0, isComplete: false, into: &output)
         }
         current.nextOffset += UInt64(chunk.payload.size)
         current.isComplete = chunk.isLast
-        incoming = current
+        incomingSnapshot = current
         output.snapshotPieces.append(
             SnapshotPiece(
                 group: id, mark: chunk.mark, offset: chunk.offset, payload: chunk.payload, isLast: chunk.isLast))
@@ -187,10 +189,10 @@ extension RaftGroup {
     /// Tells the group that the owner has received the last piece of a snapshot, has loaded the snapshot into its state
     /// machine, and has made it durable.
     package mutating func snapshotInstalled(_ mark: SnapshotMark, now: UInt64, into output: inout RaftOutput) {
-        guard let current = incoming, current.isComplete, current.mark == mark else {
+        guard let current = incomingSnapshot, current.isComplete, current.mark == mark else {
             preconditionFailure("group \(id) waits for no snapshot at \(mark.position) to be installed")
         }
-        incoming = nil
+        incomingSnapshot = nil
         needsFlush = true
         let index = mark.position.index
         if log.contains(mark.position) {

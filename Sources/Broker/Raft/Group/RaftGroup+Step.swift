@@ -67,10 +67,12 @@ extension RaftGroup {
     private mutating func answerStale(_ message: RaftMessage, now: UInt64, into output: inout RaftOutput) {
         switch message.body {
         case .append, .snapshotChunk, .status, .timeoutNow:
-            if let peer = progressIndex(of: message.from), progress[peer].isUp { return nudge(peer, now: now) }
+            if let peer = progressIndex(of: message.from), progress[peer].isUp {
+                return scheduleProbe(of: peer, now: now)
+            }
             sendStatus(to: message.from, into: &output)
         case .vote:
-            if let peer = progressIndex(of: message.from) { nudge(peer, now: now) }
+            if let peer = progressIndex(of: message.from) { scheduleProbe(of: peer, now: now) }
             reply(
                 VoteReply(isPreVote: false, candidacy: message.term, isGranted: false), to: message.from, into: &output)
         case .appendReply, .appendRefusal, .voteReply, .snapshotReply: break
@@ -83,7 +85,7 @@ extension RaftGroup {
         if role == .leader { resign(into: &output) }
         if leader == member { setLeader(nil, into: &output) }
         role = .follower
-        granted = []
+        grantingVoters = []
         electionDeadline = nil
         updateElectionTimer(now: now)
     }
@@ -139,7 +141,7 @@ extension RaftGroup {
 
     /// Whether this member may stand for election: it is a voter, or its removal is not committed. In the second case
     /// it may be the only one that knows of the removal, and the others may need its vote (thesis §4.2.2).
-    var mayStand: Bool {
+    var mayCampaign: Bool {
         if isVoter { return true }
         // Check the previous membership instead of the one at the commit index, which is unknown after a restart.
         // Changes happen one at a time, so the committed membership is either the latest or the previous one.
@@ -149,7 +151,7 @@ extension RaftGroup {
 
     private var needsElectionTimer: Bool {
         if hasLiveLeader { return false }
-        return mayStand || isRetiring
+        return mayCampaign || isRetiring
     }
 
     /// Sets the election timer if this member may stand for election and has no live leader; otherwise clears it.

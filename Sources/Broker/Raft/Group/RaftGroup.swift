@@ -117,7 +117,7 @@ public struct RaftGroup: Sendable {
     var isLogResetUnwritten = false
     var pendingWrites: [PendingWrite] = []
     /// The messages that wait for a write to become durable.
-    var held: [HeldMessage] = []
+    var heldMessages: [HeldMessage] = []
     var isApplyingHeld = false
 
     // As follower.
@@ -129,11 +129,11 @@ public struct RaftGroup: Sendable {
     var isReplyDue = false
     /// Whether the leader gets another reply when more entries are durable.
     var isReplyOwed = false
-    var incoming: IncomingSnapshot?
+    var incomingSnapshot: IncomingSnapshot?
 
     // As candidate.
     /// The members that have granted their vote or pre-vote.
-    var granted: [MemberID] = []
+    var grantingVoters: [MemberID] = []
 
     // As leader.
     /// The replication state of each peer, sorted by member.
@@ -152,8 +152,8 @@ public struct RaftGroup: Sendable {
     /// When the leader steps down because a majority is unreachable; nil while a majority is up.
     var quorumDeadline: UInt64?
     /// The time by which the leader must send its new commit index to the followers, even without new entries; nil if
-    /// no such update is being delayed. See `RaftSettings.commitNoticeDelay`.
-    var noticeDeadline: UInt64?
+    /// no such update is being delayed. See `RaftSettings.commitUpdateDelay`.
+    var commitUpdateDeadline: UInt64?
 
     /// Starts a member from its persisted state.
     ///
@@ -241,7 +241,7 @@ public struct RaftGroup: Sendable {
         var earliest = UInt64.max
         if let transfer { earliest = min(earliest, transfer.deadline) }
         if let quorumDeadline { earliest = min(earliest, quorumDeadline) }
-        if let noticeDeadline { earliest = min(earliest, noticeDeadline) }
+        if let commitUpdateDeadline { earliest = min(earliest, commitUpdateDeadline) }
         for peer in progress where peer.isUp {
             if let retryAt = peer.retryAt { earliest = min(earliest, retryAt) }
         }

@@ -17,7 +17,7 @@ public struct RaftSettings: Sendable {
     /// How long a leader may delay sending a new commit index, in the hope that the next entries will carry it. It must
     /// be less than `retryInterval`. With 0 the index is sent at once, which costs an extra message and reply per
     /// commit.
-    public var commitNoticeDelay: UInt64 = 0
+    public var commitUpdateDelay: UInt64 = 0
     /// The maximum number of appends in flight to one follower.
     public var maxInflightAppends = 64
     /// The maximum number of bytes in flight to one follower; one append may go beyond it.
@@ -44,7 +44,7 @@ public struct RaftSettings: Sendable {
 
     /// Whether the values are consistent: for example, a leader retries before it would step down, and no limit is 0.
     var isSensible: Bool {
-        let areRetriesInTime = 0 < retryInterval && retryInterval < electionTimeout && commitNoticeDelay < retryInterval
+        let areRetriesInTime = 0 < retryInterval && retryInterval < electionTimeout && commitUpdateDelay < retryInterval
         let areTimeoutsOrdered =
             failoverDelay <= electionTimeout && electionTimeout <= maxElectionTimeout && maxElectionTimeout < 1 << 60
         let allowsAppends = maxInflightAppends > 0 && maxInflightBytes > 0 && maxAppendBytes > 0 && maxAppendEntries > 0

@@ -50,7 +50,7 @@ extension ByteReader {
     }
 
     /// Reads a LEB128 number that must fit into 32 bits.
-    mutating func small() throws(RaftDecodingError) -> UInt32 {
+    mutating func varint32() throws(RaftDecodingError) -> UInt32 {
         guard let value = UInt32(exactly: try varint()) else { throw .badNumber }
         return value
     }
@@ -67,7 +67,7 @@ extension ByteReader {
     }
 
     mutating func member() throws(RaftDecodingError) -> MemberID {
-        let node = try small()
+        let node = try varint32()
         return MemberID(node: node, incarnation: try varint())
     }
 
@@ -79,7 +79,7 @@ extension ByteReader {
     mutating func payload() throws(RaftDecodingError) -> RaftPayload {
         let bytes = try block()
         let reference = try varint()
-        return RaftPayload(bytes, reference: reference, referencedBytes: try small())
+        return RaftPayload(bytes, reference: reference, referencedBytes: try varint32())
     }
 
     mutating func members() throws(RaftDecodingError) -> [MemberID] {

@@ -75,7 +75,7 @@ package struct PeerMonitor: Sendable {
     /// Nanoseconds between heartbeats.
     package let interval: UInt64
     /// A peer is down after this many heartbeats of this node without a message from the peer.
-    package let patience: Int
+    package let maxSilentHeartbeats: Int
     /// Sorted by node.
     private var peers: [Peer] = []
     private var nextHeartbeats: UInt64
@@ -90,15 +90,16 @@ package struct PeerMonitor: Sendable {
     ///   - patience: A peer is down after this many heartbeats without a message from it.
     ///   - now: The time, in nanoseconds.
     package init(
-        node: UInt32, incarnation: UInt64, peers: [UInt32], interval: UInt64 = 100_000_000, patience: Int = 30,
+        node: UInt32, incarnation: UInt64, peers: [UInt32], interval: UInt64 = 100_000_000,
+        maxSilentHeartbeats: Int = 30,
         now: UInt64
     ) {
         precondition(incarnation > 0, "incarnation 0 stands for a node that is not heard")
-        precondition(patience > 1, "a heartbeat must come before its absence is noticed")
+        precondition(maxSilentHeartbeats > 1, "a heartbeat must come before its absence is noticed")
         self.node = node
         self.incarnation = incarnation
         self.interval = interval
-        self.patience = patience
+        self.maxSilentHeartbeats = maxSilentHeartbeats
         self.peers = peers.sorted().filter { $0 != node }.map { Peer(node: $0) }
         nextHeartbeats = now
     }
@@ -134,7 +135,7 @@ package struct PeerMonitor: Sendable {
         for peer in peers.indices {
             if let silentHeartbeats = peers[peer].silentHeartbeats {
                 peers[peer].silentHeartbeats = silentHeartbeats + 1
-                if silentHeartbeats + 1 >= patience { loseContact(peer, into: &output) }
+                if silentHeartbeats + 1 >= maxSilentHeartbeats { loseContact(peer, into: &output) }
             }
             send(to: peer, into: &output)
         }

@@ -22,7 +22,7 @@ extension Action {
     var places: [KeyScope] { KeyScope.all.filter { $0.offers(self) } }
 
     /// The panels in which a name is looked up if it follows this action's command, as in `:delete NAME`.
-    var namedIn: [PanelID] {
+    var panelsForNameLookup: [PanelID] {
         switch naming {
         case .none: []
         case .target: PanelID.allCases.filter { $0 != .diagnosis && KeyScope.detail($0).offers(self) }

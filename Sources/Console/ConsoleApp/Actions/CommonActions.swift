@@ -58,9 +58,9 @@ extension ConsoleState {
         case .command: dialog = CommandPrompt(history: commandHistory)
         case .nextTheme: nextTheme()
         case .redraw: return [.redraw]
-        case .suspend: return leave(.suspend)
+        case .suspend: return quitOrSuspend(.suspend)
         case .help: dialog = HelpScreen()
-        case .quit: return leave(.quit)
+        case .quit: return quitOrSuspend(.quit)
         default: assertionFailure("the action \(action.name) has no code")
         }
         return []
@@ -68,7 +68,7 @@ extension ConsoleState {
 
     private mutating func savePast() -> [Effect] {
         var past = past
-        past.close()
+        past.finishPendingMoment()
         guard let oldestState = past.moments.first?.state else { return refuse("The broker has not answered yet.") }
         let events = eventHistory.events.filter { $0.time >= oldestState.wallClock }
         return [.save(SavePast(past: past, events: events, broker: brokerName))]

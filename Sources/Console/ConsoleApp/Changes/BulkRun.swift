@@ -45,7 +45,7 @@ struct BulkRun: Sendable {
             moved = (moved?.tally.followed(by: tally) ?? tally, order)
         case .success(.moved(let tally, let order)):
             let queue = undo == nil ? "\(order.from.name): " : ""
-            recordFailure(queue + tally.words(order))
+            recordFailure(queue + tally.summary(for: order))
             // The undo is offered again, and resumes where it stopped.
             isRestored = tally.nextLine == nil
         case .success(.converted(let conversion)):
@@ -118,7 +118,7 @@ struct BulkRun: Sendable {
     private var details: String {
         let messageCounts =
             removed > 0
-            ? ", \(removed.grouped) messages deleted" : moved.map { ", " + $0.tally.words($0.order) } ?? ""
+            ? ", \(removed.grouped) messages deleted" : moved.map { ", " + $0.tally.summary(for: $0.order) } ?? ""
         return messageCounts + caveats.map { "; " + $0 }.joined()
     }
 }

@@ -11,7 +11,7 @@ extension ConfirmDialog: ConsoleDialog {
         if let index = copyOption, focus == .cancel || focus == .confirm {
             hints.append(("space", options[index].label))
         }
-        return hints + (takesYes ? [("y", "confirm")] : [])
+        return hints + (isConfirmedByY ? [("y", "confirm")] : [])
     }
     package var resources: Set<Resource> { mutation.resources }
     package var preparesChange: Bool { true }
@@ -73,7 +73,7 @@ extension ConfirmDialog: ConsoleDialog {
 
     /// The request to type the object's name, and the field for it; empty if the name is not required.
     private func typedNameLines(width: Int) -> [DialogLine] {
-        guard stops.contains(.name) else { return [] }
+        guard focusOrder.contains(.name) else { return [] }
         let words = mutation.words
         let reason = typingReason == .manyMessages ? "Many messages" : "No message count yet"
         let request = typingReason == .always ? "Type" : "\(reason): type"
@@ -97,7 +97,7 @@ extension ConfirmDialog: ConsoleDialog {
     private var buttonLine: DialogLine {
         let words = mutation.words
         var buttons = [("Cancel", isFocused: focus == .cancel, isEnabled: true)]
-        if stops.contains(.confirm) {
+        if focusOrder.contains(.confirm) {
             let label = words.button ?? words.verb.capitalizedFirst
             buttons.append((label, isFocused: focus == .confirm, isEnabled: canConfirm))
         }

@@ -21,7 +21,7 @@ extension Form {
 
 extension ConsoleState {
     /// Requests the preview of the open form when the form opens, and again whenever the user pauses after an edit.
-    mutating func settlePreview() -> [Effect] {
+    mutating func requestFormPreview() -> [Effect] {
         guard let form = dialog as? Form else {
             formPreview = nil
             return []

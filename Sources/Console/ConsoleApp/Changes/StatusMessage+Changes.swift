@@ -38,7 +38,7 @@ extension StatusMessage {
             let isQueueDeleted = mutation.removes != nil && tally.problem == nil
             return StatusMessage(
                 outcome: isQueueDeleted ? .accepted : tally.outcome,
-                text: "\(what): \(tally.words(order))\(isQueueDeleted ? "; the queue was deleted" : "")")
+                text: "\(what): \(tally.summary(for: order))\(isQueueDeleted ? "; the queue was deleted" : "")")
         case .success(.converted(let conversion)):
             let success: Outcome = conversion.caveats.isEmpty ? .accepted : .warning
             return StatusMessage(

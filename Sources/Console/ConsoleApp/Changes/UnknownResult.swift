@@ -49,13 +49,13 @@ extension ConsoleState {
     var unknownResultHint: String? { activities.isEmpty ? "\(keyName(of: .stopMove)) stops waiting" : nil }
 
     /// Takes the oldest unknown result off the screen.
-    mutating func stopWaiting() {
+    mutating func dismissUnknownResult() {
         guard !unknownResults.isEmpty else { return }
         status = .note("\(unknownResults.removeFirst().title): stopped waiting; it may still be applied")
     }
 
     /// Remembers a change that has ended without a result.
-    mutating func watch(_ mutation: Mutation, after result: Result<MutationResult, EndpointError>) {
+    mutating func trackIfResultUnknown(_ mutation: Mutation, after result: Result<MutationResult, EndpointError>) {
         // Long-running changes (jobs), such as moves, are excluded because they report their own result.
         guard case .failure(let error) = result, error.leavesResultUnknown, !mutation.onlyReads, mutation.job == nil
         else { return }
@@ -78,7 +78,7 @@ extension ConsoleState {
     }
 
     /// Records the result of a check. `isDone` is nil if the check was inconclusive.
-    mutating func verified(_ mutation: Mutation, isDone: Bool?) -> [Effect] {
+    mutating func recordVerification(of mutation: Mutation, isDone: Bool?) -> [Effect] {
         guard let place = unknownResults.firstIndex(where: { $0.mutation == mutation }) else { return [] }
         var result = unknownResults[place]
         let hasMajority = monitor.nodes.value != nil && !monitor.nodes.isStale && missingMajority == nil
@@ -87,7 +87,7 @@ extension ConsoleState {
         if isDone == true {
             let age = Figures.age(now - result.since)
             status = StatusMessage(outcome: .accepted, text: "\(result.title): applied, confirmed after \(age)")
-            conclude(mutation)
+            followUpOnSuccess(of: mutation)
         } else if let absentSince = result.absentSince, now - absentSince >= UnknownResult.patience {
             let reason =
                 "still not visible after \(Figures.age(now - absentSince)), although the cluster has a majority"

@@ -49,7 +49,7 @@ extension ConsoleState {
         }
         // On the shortest screens a move has no line of its own, so it replaces the status message.
         if ChromeLayout(size).activity == nil, !isSnapshot,
-            let progress = activities.first(where: { $0.lineElsewhere != nil })?.line
+            let progress = activities.first(where: { $0.lineOnOtherBrokers != nil })?.line
         {
             return [Footnote(TextWidth.cutEnd(progress, size.columns - 2), .title), unknownResultNote].compactMap { $0 }
         }

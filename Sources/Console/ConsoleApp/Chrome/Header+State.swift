@@ -227,7 +227,7 @@ extension ConsoleState {
     fileprivate func brief(_ problem: Problem) -> String {
         let name = problem.subject.name
         if problem.kind == .nodeDown, let node = monitor.cluster.nodes.first(where: { $0.name == name }) {
-            return brief(node)
+            return stateSummary(of: node)
         }
         let alarms = monitor.nodes.value?.first { $0.name == name }.map(NodeRows.alarms) ?? []
         return "\(problem.kind == .alarm ? alarms.first ?? "alarm" : "partition") \(name)"

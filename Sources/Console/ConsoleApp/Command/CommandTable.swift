@@ -57,7 +57,7 @@ enum CommandTable {
     static let entries: [Entry] = {
         let names = Set(withArgument.map(\.name))
         let actions = Action.all.filter { !names.contains($0.name) }.map { action in
-            let panels = action.namedIn
+            let panels = action.panelsForNameLookup
             return Entry(
                 name: action.name, argument: panels.isEmpty ? nil : .object(panels), meaning: action.description)
         }

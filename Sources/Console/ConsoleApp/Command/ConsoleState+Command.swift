@@ -44,7 +44,9 @@ extension ConsoleState {
         case .goto(let seconds): travel(toTimeOfDay: seconds)
         case .unlock(let name): unlock(name)
         case .fault(let fault):
-            guard let reason = refusal(ofAnyPlace: .faultMenu) else { return confirm(.inject(completed(fault))) }
+            guard let reason = refusalInAnyPanel(of: .faultMenu) else {
+                return confirm(.inject(withFullNodeNames(fault)))
+            }
             status = .note("fault: \(reason)")
         case .tour(let isShown): setTour(isShown: isShown)
         }
@@ -85,7 +87,7 @@ extension ConsoleState {
         if let panelAction = keyScope.actions.first(where: { $0.name.hasPrefix(action.name + "-") }) {
             return perform(panelAction)
         }
-        let alternative = action.namedIn.isEmpty ? "" : ", or when followed by a name"
+        let alternative = action.panelsForNameLookup.isEmpty ? "" : ", or when followed by a name"
         return refuse(":\(action.name) works in \(action.places.map(\.title).joined(separator: ", "))\(alternative).")
     }
 

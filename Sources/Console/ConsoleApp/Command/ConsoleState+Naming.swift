@@ -12,9 +12,9 @@ extension ConsoleState {
 
     /// Opens the object that a command names, and performs the action on it.
     mutating func run(_ action: Action, on name: String) -> [Effect] {
-        let matchesByPanel = action.namedIn.map { loadedObjects(named: name, in: $0) }
+        let matchesByPanel = action.panelsForNameLookup.map { loadedObjects(named: name, in: $0) }
         let loadedMatches = matchesByPanel.first { !$0.isEmpty }
-        let matches = loadedMatches ?? action.namedIn.compactMap { unlistedObject(named: name, in: $0) }
+        let matches = loadedMatches ?? action.panelsForNameLookup.compactMap { unlistedObject(named: name, in: $0) }
         guard let target = matches.first else { return refuseUnknownName(name, for: action) }
         // Refuse a name that exists in several vhosts. Two matches with the same ID are not ambiguous: they are a
         // policy and an operator policy, and the command applies to the policy, which comes first.
@@ -33,8 +33,8 @@ extension ConsoleState {
     }
 
     private mutating func refuseUnknownName(_ name: String, for action: Action) -> [Effect] {
-        let nouns = action.namedIn.compactMap(\.noun).joined(separator: " or ")
-        let hint = Spelling.didYouMean(name, among: action.namedIn.flatMap(objects).map(\.id.name))
+        let nouns = action.panelsForNameLookup.compactMap(\.noun).joined(separator: " or ")
+        let hint = Spelling.didYouMean(name, among: action.panelsForNameLookup.flatMap(objects).map(\.id.name))
         // The object may be new: refresh, so that the next attempt finds it.
         return refuse("Unknown \(nouns) \(name). \(hint ?? "Tab lists them all.")") + [.monitor(.refresh)]
     }
@@ -50,7 +50,7 @@ extension ConsoleState {
     }
 
     /// Returns the fault with full node names. The user may abbreviate a node's name to any unambiguous prefix.
-    func completed(_ fault: Fault) -> Fault {
+    func withFullNodeNames(_ fault: Fault) -> Fault {
         func fullName(_ name: String) -> String {
             let names = monitor.cluster.nodes.map(\.name)
             if names.contains(name) { return name }

@@ -40,17 +40,17 @@ package actor BrokerDirectory {
     }
 
     /// Opens the broker of a context, and returns it once it has answered a request.
-    func reach(_ name: String, login: Login?) async -> Result<ConsoleBroker, EndpointError> {
+    func connect(to name: String, login: Login?) async -> Result<ConsoleBroker, EndpointError> {
         if let login { brokers[name] = Task { [open] in try await open(name, login) } }
         var reader = BrokerSummaryReader()
-        return await glance(at: name, with: &reader).map(\.broker)
+        return await readSummary(of: name, with: &reader).map(\.broker)
     }
 
     /// Reports a summary of a context periodically, until the task is cancelled.
     nonisolated func watch(_ name: String, report: @Sendable (Result<BrokerSummary, EndpointError>) -> Void) async {
         var reader = BrokerSummaryReader()
         while true {
-            let result = await glance(at: name, with: &reader).map(\.glance)
+            let result = await readSummary(of: name, with: &reader).map(\.summary)
             if Task.isCancelled { return }
             report(result)
             // A login that has never worked is not retried. Its password command may prompt the user each time, and
@@ -62,14 +62,14 @@ package actor BrokerDirectory {
     }
 
     /// Reads one summary of a context.
-    nonisolated func glance(
-        at name: String, with reader: inout BrokerSummaryReader
-    ) async -> Result<(broker: ConsoleBroker, glance: BrokerSummary), EndpointError> {
+    nonisolated func readSummary(
+        of name: String, with reader: inout BrokerSummaryReader
+    ) async -> Result<(broker: ConsoleBroker, summary: BrokerSummary), EndpointError> {
         do throws(EndpointError) {
             let broker = try await broker(named: name)
-            let glance = try await reader.read(broker.endpoints)
+            let summary = try await reader.read(broker.endpoints)
             await accept(name)
-            return .success((broker, glance))
+            return .success((broker, summary))
         } catch {
             if error.isAboutLogin { await forgetLogin(name) }
             return .failure(error)

@@ -27,7 +27,7 @@ struct OtherBrokers: Hashable, Sendable {
                 hasEmbedded = true
                 lossOnQuit = state.lossOnQuit.map { "\($0) This applies to the context \(state.contextName)." }
             }
-            guard activity == nil, let line = state.activities.compactMap(\.lineElsewhere).first else { continue }
+            guard activity == nil, let line = state.activities.compactMap(\.lineOnOtherBrokers).first else { continue }
             activity = "on \(state.contextName): \(line)"
         }
     }
@@ -57,7 +57,7 @@ extension ConsoleState {
             status = .note("\(name) is already open")
             return panel == .contexts ? show(panelBeforeContexts) : []
         }
-        if let reason = reasonToStay { return refuse("Still on \(contextName): \(reason).") }
+        if let reason = switchRefusal { return refuse("Still on \(contextName): \(reason).") }
         guard !others.names.contains(name) else { return [.showContext(name)] }
         let ticket = nextTicket()
         opening = ContextOpening(name: name, ticket: ticket, user: login?.user)
@@ -67,11 +67,11 @@ extension ConsoleState {
 
     /// Why the console cannot switch contexts now: some running work must not continue out of sight. A move does not
     /// prevent a switch, because its progress is shown in every context.
-    private var reasonToStay: String? {
+    private var switchRefusal: String? {
         if let run = bulkRun {
             return "\(run.verb) is at \(run.done) of \(run.total); wait, or press \(keyName(of: .back)) to stop it"
         }
-        if let reason = activities.compactMap(\.reasonToStay).first { return reason }
+        if let reason = activities.compactMap(\.switchRefusal).first { return reason }
         guard liveMonitor.probe?.hasEnded == false else { return nil }
         return "the probe is running; \(keyName(of: .probe)) in the Failover panel stops it"
     }
@@ -99,7 +99,7 @@ extension ConsoleState {
     }
 
     /// A context has answered, or cannot be opened. The answer is ignored if the user has stopped waiting.
-    mutating func opened(_ ticket: Ticket, failure: EndpointError?) -> [Effect] {
+    mutating func finishOpeningContext(_ ticket: Ticket, failure: EndpointError?) -> [Effect] {
         guard let opening, opening.ticket == ticket else { return [] }
         self.opening = nil
         guard let failure else { return [.showContext(opening.name)] }
@@ -134,7 +134,7 @@ extension ConsoleState {
     /// Puts this state on the screen in place of another. It inherits only what belongs to the user and the terminal.
     mutating func appear(after other: ConsoleState) -> [Effect] {
         commandHistory = other.commandHistory
-        know(other.settings.contexts)
+        setContexts(other.settings.contexts)
         preferences.columns = other.preferences.columns
         // A context that names its own theme keeps it.
         if settings.themes.themes[0] == other.settings.themes.themes[0] { theme = other.theme }
@@ -146,7 +146,7 @@ extension ConsoleState {
     }
 
     /// Shows the end of a change, or an error, that has happened on another broker.
-    mutating func tell(_ event: ConsoleEvent, on context: String) {
+    mutating func showStatus(of event: ConsoleEvent, on context: String) {
         var message: StatusMessage
         switch event {
         case .performed(let mutation, let result): message = .finished(mutation, result)

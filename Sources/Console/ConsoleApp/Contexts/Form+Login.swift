@@ -12,7 +12,7 @@ extension Form {
             .text(.user, user ?? "").hint("the user at \(label.address)"),
             .secret(.password).hint("for \(label.address); it is not saved"),
         ]
-        var form = leading("Log in to \(label.name)", verb: "Log in", fields: fields, at: state.now) {
+        var form = withNextStep("Log in to \(label.name)", verb: "Log in", fields: fields, at: state.now) {
             fields throws(Problem) in
             let login = Login(
                 user: fields[.user].text.trimmingCharacters(in: .whitespaces), password: fields[.password].text)

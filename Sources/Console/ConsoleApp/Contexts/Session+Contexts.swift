@@ -19,7 +19,9 @@ extension ConsoleEvent {
 extension Session {
     /// Opens a context and waits until it answers.
     func openContext(_ name: String, login: Login?, _ ticket: Ticket) {
-        Task { [directory, mailbox] in mailbox.post(.contextOpened(ticket, await directory.reach(name, login: login))) }
+        Task { [directory, mailbox] in
+            mailbox.post(.contextOpened(ticket, await directory.connect(to: name, login: login)))
+        }
     }
 
     /// Rings the bell and runs the notify command, if the user has enabled them.

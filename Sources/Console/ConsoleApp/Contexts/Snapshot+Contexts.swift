@@ -20,11 +20,11 @@ extension Snapshot {
             for name in settings.contexts.map(\.name) {
                 group.addTask {
                     var reader = BrokerSummaryReader()
-                    return (name, await directory.glance(at: name, with: &reader).map(\.glance))
+                    return (name, await directory.readSummary(of: name, with: &reader).map(\.summary))
                 }
             }
             for await (name, result) in group {
-                _ = state.update(.news([.glance(of: name, result)]), at: .now - start)
+                _ = state.update(.news([.storeSummary(of: name, result)]), at: .now - start)
             }
         }
         return Snapshot(state: state, text: contextsText(state, columns: size.columns))

@@ -14,7 +14,7 @@ struct ColumnMenu: ConsoleDialog {
 
     init(_ state: ConsoleState) {
         let columns = state.panel.listing?.columns ?? []
-        let movableColumns = columns.indices.filter { !columns[$0].leads }
+        let movableColumns = columns.indices.filter { !columns[$0].isBeforeName }
         let chosenColumns = state.chosenColumns(of: state.panel) ?? movableColumns
         order = chosenColumns + movableColumns.filter { !chosenColumns.contains($0) }
         shown = Set(chosenColumns)

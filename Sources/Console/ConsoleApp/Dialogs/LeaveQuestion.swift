@@ -10,7 +10,7 @@ struct LeaveQuestion: ConsoleDialog {
     let openedAt: Duration
     var focusesLeave = false
 
-    let takesYes = true
+    let isConfirmedByY = true
     var hints: [KeyHint] {
         [("y", way == .quit ? "quit" : "suspend"), ("esc", "stay"), ("tab", "next"), ("enter", "choose")]
     }

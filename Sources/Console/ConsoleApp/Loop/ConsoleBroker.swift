@@ -27,7 +27,8 @@ package struct ConsoleBroker: Sendable {
     /// it was a purge.
     package var onPurgeWithCopy: (@Sendable (_ vhost: String, _ queue: String) -> Void)?
 
-    /// Called when the conversion of a queue begins and ends. The demo stops its clients meanwhile, as an operator would.
+    /// Called when the conversion of a queue begins and ends. The demo stops its clients meanwhile, as an operator
+    /// would.
     package var onConversion: (@Sendable (QueueID, _ isRunning: Bool) -> Void)?
     /// The tunnel through which the broker is reached; nil if there is none.
     package var tunnel: Tunnel?

@@ -42,7 +42,7 @@ indirect enum ConsoleEvent: Sendable {
     case tick
 
     /// Whether the event is input from the user, which ends an idle period.
-    var isOfUser: Bool {
+    var isUserInput: Bool {
         switch self {
         case .key, .paste, .mouse, .edited: true
         default: false

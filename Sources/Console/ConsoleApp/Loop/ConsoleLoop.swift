@@ -79,7 +79,7 @@ final class ConsoleLoop {
             for event in broker.session.mailbox.drain() {
                 broker.update(event)
                 collectUnseenWarnings(of: event)
-                if broker !== visibleBroker { visibleBroker.state.tell(event, on: broker.state.contextName) }
+                if broker !== visibleBroker { visibleBroker.state.showStatus(of: event, on: broker.state.contextName) }
                 switchContextIfRequested()
             }
         }
@@ -96,7 +96,9 @@ final class ConsoleLoop {
     /// Switches to another context if the visible state has requested that.
     private func switchContextIfRequested() {
         guard let name = visibleBroker.session.wantedContext.take() else { return }
-        let newBroker = visibleBroker.session.reached.take().flatMap { $0.settings.context?.name == name ? $0 : nil }
+        let newBroker = visibleBroker.session.lastOpenedBroker.take().flatMap {
+            $0.settings.context?.name == name ? $0 : nil
+        }
         let hiddenBroker = hiddenBrokers.first { $0.state.contextName == name }
         guard let next = hiddenBroker ?? newBroker.map(open) else {
             preconditionFailure("a state asks only for a context that is open or has just answered")

@@ -19,7 +19,7 @@ package struct ConsoleOptions: Sendable {
     /// Records what the console sees of the broker that it starts on.
     package var recording: RecordingWriter?
     /// Called after the terminal is restored, with each warning that came too late to be shown on the screen.
-    package var tellAfterwards: @Sendable (String) -> Void = { _ in }
+    package var onUnseenWarning: @Sendable (String) -> Void = { _ in }
 
     /// `actionLog` has no default, so that no caller writes to the user's home directory by accident.
     package init(actionLog: ActionLog, panel: PanelID = .overview, outputLog: String? = nil) {

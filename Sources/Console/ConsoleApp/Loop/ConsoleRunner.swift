@@ -54,7 +54,7 @@ package struct ConsoleRunner {
         let screen = try Screen(options: Screen.Options(logPath: options.outputLog, hasMouse: true), waker: waker)
         var unseenWarnings: [String] = []
         // Deferred blocks run in reverse order, so the warnings are printed after the terminal is restored.
-        defer { unseenWarnings.forEach(options.tellAfterwards) }
+        defer { unseenWarnings.forEach(options.onUnseenWarning) }
         defer { screen.close() }
         defer { UserCommand.killDetached() }
         let loop = ConsoleLoop(broker, directory: directory, screen: screen, waker: waker, options: options)
@@ -91,7 +91,7 @@ struct Session {
     var recorder: Recorder
     let workers = Workers()
     /// The broker that ``Effect/openContext(_:_:_:)`` opened most recently, kept until the console switches to it.
-    var reached: ConsoleBroker?
+    var lastOpenedBroker: ConsoleBroker?
     /// The context to which the state has asked to switch.
     var wantedContext: String?
     /// The tasks of the long-running changes, such as moves. Cancelling a task stops its change gracefully.
@@ -131,7 +131,7 @@ struct Session {
         {
             broker.onPurgeWithCopy?(mutation.target.vhost, mutation.target.name)
         }
-        if case .contextOpened(_, .success(let other)) = event { reached = other }
+        if case .contextOpened(_, .success(let other)) = event { lastOpenedBroker = other }
     }
 
     /// Writes the new events, the recording and the preferences.
@@ -197,7 +197,7 @@ struct Session {
     private func reread(_ mutation: Mutation, _ ticket: Ticket) {
         let endpoint = client.endpoint
         let mailbox = mailbox
-        Task { mailbox.post(.reread(ticket, await mutation.readAnew(endpoint))) }
+        Task { mailbox.post(.reread(ticket, await mutation.readConsequences(endpoint))) }
     }
 
     /// Logs the change, makes it, and logs its result. The change is not made if it cannot be logged, or if the
@@ -238,7 +238,7 @@ struct Session {
 
     /// Stops the work on the broker before the console ends. Running changes still report their results.
     mutating func stop(_ state: inout ConsoleState) {
-        if let probe = state.end() {
+        if let probe = state.prepareToExit() {
             // Stopping the probe deletes its queues.
             pendingChanges += 1
             let client = client

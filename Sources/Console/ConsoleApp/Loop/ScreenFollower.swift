@@ -23,7 +23,7 @@ struct ScreenFollower: Sendable {
         if !changedResources.isEmpty, !changedResources.isSubset(of: state.panel.resources) {
             commands.append(.show(state.panel.resources.union(neededResources)))
         }
-        let detailedObject = state.isSelectionResting ? state.panel.list?.detailed(state) : nil
+        let detailedObject = state.isSelectionResting ? state.panel.list?.objectShownInDetail(state) : nil
         let newDetail = detailedObject.flatMap { state.panel.list?.request($0, state) }
         if newDetail != detail { commands.append(.open(newDetail)) }
         let newFocus = wantedFocus(state)

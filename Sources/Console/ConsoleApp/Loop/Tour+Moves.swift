@@ -133,7 +133,7 @@ extension Tour.Step {
         case let question as ConfirmDialog:
             switch question.lookup {
             case .pending: "wait"
-            case .known where question.takesYes: "press y"
+            case .known where question.isConfirmedByY: "press y"
             case .known, .failed: "press esc"
             }
         case let menu as FaultMenu:

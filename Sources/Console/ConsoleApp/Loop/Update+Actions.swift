@@ -16,10 +16,10 @@ extension ConsoleState {
             status = .note("\(action.label): \(reason)")
             return []
         }
-        if action != .redraw { lastAction = action.standIn(self) ?? action }
+        if action != .redraw { lastAction = action.substitute(self) ?? action }
         if action == .open, panel == .contexts { list.keepSelection() }
         if let effects = perform(action, in: panel.type) { return effects }
-        guard let run = (action.standIn(self) ?? action).run else { return performCommon(action) }
+        guard let run = (action.substitute(self) ?? action).run else { return performCommon(action) }
         // The row stays selected while the user works with it.
         if action.needsSelection { list.keepSelection() }
         return apply(run(self))
@@ -131,7 +131,7 @@ extension ConsoleState {
 
     /// Quits or suspends the console. An embedded broker stops with the console, so in that case the user is asked
     /// first.
-    mutating func leave(_ way: LeaveQuestion.Way) -> [Effect] {
+    mutating func quitOrSuspend(_ way: LeaveQuestion.Way) -> [Effect] {
         // A suspended process would withhold the messages from their consumers, and then lose its connection.
         if way == .suspend, feed?.isHolding == true {
             status = .note("requeueing the held messages first; press \(keyName(of: .suspend)) again to suspend")
@@ -145,7 +145,7 @@ extension ConsoleState {
 
     /// Prepares for exit by stopping any bulk change, so that no further step is sent. Returns the name of the confirm
     /// probe if one is still running.
-    mutating func end() -> QueueID? {
+    mutating func prepareToExit() -> QueueID? {
         stopBulk()
         // Use the live state, because the screen may show a time before the probe was started.
         let probe = liveMonitor.probe

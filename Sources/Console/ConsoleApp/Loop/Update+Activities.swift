@@ -13,7 +13,7 @@ extension ConsoleState {
     /// precedence.
     var activityLine: String? {
         let activities = activities
-        if let line = activities.first(where: { $0.lineElsewhere != nil })?.line { return line }
+        if let line = activities.first(where: { $0.lineOnOtherBrokers != nil })?.line { return line }
         if let lineOfOtherBroker = others.activity { return lineOfOtherBroker }
         return activities.compactMap(\.line).first ?? MessagesPanel.reminder(self)
     }
@@ -25,7 +25,7 @@ extension ConsoleState {
         if let activity = panelActivity ?? activities.first {
             return apply(activity.stop)
         }
-        stopWaiting()
+        dismissUnknownResult()
         return []
     }
 }

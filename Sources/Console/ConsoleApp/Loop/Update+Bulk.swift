@@ -11,7 +11,7 @@ extension ConsoleState {
 
     /// Opens the confirmation of a bulk change. This is refused while another one is running, because a second run
     /// would replace the first.
-    mutating func ask(_ question: BulkDialog) {
+    mutating func openBulkDialog(_ question: BulkDialog) {
         guard let run = bulkRun else {
             dialog = question
             return
@@ -23,7 +23,7 @@ extension ConsoleState {
 
     /// Requests the side effects of the changes in the open bulk dialog. This happens when the dialog opens, and again
     /// whenever "keep a copy" is toggled.
-    mutating func settleBulkDialog() -> [Effect] {
+    mutating func requestBulkSideEffects() -> [Effect] {
         guard var question = dialog as? BulkDialog, question.ticket == nil, case .pending = question.lookup,
             var combinedChange = question.mutations.first
         else { return [] }
@@ -44,7 +44,7 @@ extension ConsoleState {
             return status = .note("undo: \(refusal)")
         }
         let steps = BulkDialog.Variant(mutations: undo.steps) { _ in undo.sentences }
-        ask(BulkDialog(undo.question, button: undo.button, steps, undo: undo, at: now))
+        openBulkDialog(BulkDialog(undo.question, button: undo.button, steps, undo: undo, at: now))
     }
 
     /// Begins the changes that the user has confirmed.
@@ -66,11 +66,11 @@ extension ConsoleState {
         // Clear the undo history, because otherwise the undo key would revert an older change as if it were this one.
         if bulk.keepsCopies { undoable = [] }
         bulkRun = BulkRun(bulk.mutations, verb: verb, undo: bulk.undo)
-        return nextOfBulk()
+        return sendNextBulkChange()
     }
 
     /// Sends the next change. Only one is in flight, so that the user can stop and the broker is not flooded.
-    mutating func nextOfBulk() -> [Effect] {
+    mutating func sendNextBulkChange() -> [Effect] {
         guard let next = bulkRun?.waiting.popFirst() else {
             if let status = bulkRun?.status { self.status = status }
             bulkRun = nil
@@ -102,7 +102,7 @@ extension ConsoleState {
 
 extension BulkDialog: ConsoleDialog {
     package var hints: [KeyHint] {
-        [("esc", "cancel"), ("tab", "next"), ("enter", "choose")] + (takesYes ? [("y", "confirm")] : [])
+        [("esc", "cancel"), ("tab", "next"), ("enter", "choose")] + (isConfirmedByY ? [("y", "confirm")] : [])
     }
     private static let maxLinesAboveRequest = 6
 

@@ -43,7 +43,9 @@ extension ConsoleState {
     mutating func finishForm(of mutation: Mutation, _ result: Result<MutationResult, EndpointError>) {
         guard let submission = sentForm, submission.mutation == mutation else { return }
         sentForm = nil
-        if case .success = result, submission.isAwaited, let ref = mutation.creates { self[ref.panel].awaited = ref }
+        if case .success = result, submission.isAwaited, let ref = mutation.creates {
+            self[ref.panel].pendingSelection = ref
+        }
         // After a timeout the change may have been made: do not invite the user to send it twice.
         guard case .failure(let error) = result, !error.isUnanswered, !error.leavesResultUnknown else { return }
         let form = submission.form.refused(error.message, at: now)

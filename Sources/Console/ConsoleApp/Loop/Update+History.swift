@@ -78,7 +78,7 @@ extension ConsoleState {
     /// Shows the state at `time`, in seconds since 1970. With `orLater`, shows the first state at or after that time.
     /// Returns false if the history does not cover the time.
     mutating func travel(to time: Double, orLater: Bool = false) -> Bool {
-        past.close()
+        past.finishPendingMoment()
         let targetTime = Duration(recorded: (time - monitor.wallClock) * 1_000)
         guard let oldestTime = past.moments.first?.state.time, let newestTime = past.moments.last?.state.time else {
             return false

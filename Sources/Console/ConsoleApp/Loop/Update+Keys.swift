@@ -30,7 +30,9 @@ extension ConsoleState {
             return []
         }
         // A key file may bind `y` to the action that opened the dialog. Holding that key down must not confirm it.
-        if key == "y", dialog.takesYes, let action, (action.standIn(self) ?? action) == lastAction { return [] }
+        if key == "y", dialog.isConfirmedByY, let action, (action.substitute(self) ?? action) == lastAction {
+            return []
+        }
         if action == .redraw { return perform(.redraw) }
         if let consoleDialog = dialog as? any ConsoleDialog { return consoleDialog.handle(key, &self) }
         return apply((dialog as? any PanelDialog)?.handle(key, self) ?? [])
@@ -53,7 +55,7 @@ extension ConsoleState {
     /// Whether an input is a `y` that would confirm a dialog, but arrived together with other keys. That is how a
     /// terminal without bracketed paste sends pasted text.
     func isPastedYes(_ input: InputEvent, among inputs: [InputEvent]) -> Bool {
-        guard input == .key("y"), dialog?.takesYes == true else { return false }
+        guard input == .key("y"), dialog?.isConfirmedByY == true else { return false }
         let keyCount = inputs.count { if case .key = $0 { true } else { false } }
         return keyCount > 1
     }

@@ -5,7 +5,7 @@ import WarrenTerminal
 extension ConsoleState {
     /// Handles the mouse: the wheel moves, a click selects a row, opens a tab, sorts by a column or presses a key of
     /// the footer. Dialogs ignore every other click, so that an accidental one cannot confirm anything.
-    mutating func use(_ mouse: MouseEvent) -> [Effect] {
+    mutating func handleMouse(_ mouse: MouseEvent) -> [Effect] {
         if mouse.button == .left, mouse.row == ChromeLayout(size).footer, !isTooSmall {
             return Footer(self, width: size.columns).key(at: mouse.column).map { press($0) } ?? []
         }

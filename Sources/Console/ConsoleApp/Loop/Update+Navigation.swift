@@ -20,7 +20,7 @@ extension ConsoleState {
         let isAtEnd = step > 0 ? list.cursor >= list.rows.count - 1 : list.cursor == 0
         // Moving past the first or last row requests the previous or next page, if there is one.
         if abs(step) == 1, isAtEnd, let request = panel.listing?.arranger.request(turning: step, self) {
-            list.land(afterTurning: step)
+            list.selectEdgeOfNextPage(step: step)
             return requestPage(request)
         }
         list.move(by: step)
@@ -33,7 +33,7 @@ extension ConsoleState {
         if list.paneStarts.count > 1 {
             list.turnPane(step)
         } else {
-            list.detail.turn(step, in: detailLines, height: panel.list?.detailHeight(self) ?? 0)
+            list.detail.moveToSection(by: step, in: detailLines, height: panel.list?.detailHeight(self) ?? 0)
         }
     }
 

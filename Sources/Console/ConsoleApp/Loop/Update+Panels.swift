@@ -49,7 +49,7 @@ extension ConsoleState {
         case .dialog(nil): closeDialog()
         case .form(let form): open(form)
         case .confirm(let mutation): return confirm(mutation)
-        case .confirmAll(let question): ask(question)
+        case .confirmAll(let question): openBulkDialog(question)
         case .send(let mutation): return send(mutation)
         case .stop(let job): return [.stop(job)]
         case .show(let panel): return show(panel)
@@ -64,14 +64,14 @@ extension ConsoleState {
         case .reload(let panel?): updateList(of: panel)
         case .reload(nil): updateRows()
         case .reset(let panel): resetList(of: panel)
-        case .await(let ref, let panel): self[panel].awaited = ref
+        case .await(let ref, let panel): self[panel].pendingSelection = ref
         case .selectionMoved: selectedAt = now
         case .monitor(let command): return [.monitor(command)]
         case .request(let request): return [.request(AnyRequest(base: request))]
         case .copy(let text): return [.copy(text)]
         case .edit(let text, let isJSON): return [.edit(text, isJSON: isJSON)]
         case .mute(let change): changeMutes(change)
-        case .addContext(let label): know(settings.contexts + [label])
+        case .addContext(let label): setContexts(settings.contexts + [label])
         }
         return []
     }
@@ -107,7 +107,7 @@ extension ConsoleState {
     }
 
     /// Replaces the list of contexts after a context was added.
-    mutating func know(_ contexts: [ContextLabel]) {
+    mutating func setContexts(_ contexts: [ContextLabel]) {
         guard contexts != settings.contexts else { return }
         settings.contexts = contexts
         self[ContextsPanel.self].extend(to: broker)

@@ -32,7 +32,7 @@ extension ConsoleState {
         self.now = max(self.now, now)
         stopBulk(afterPause: pause)
         play(for: pause)
-        if event.isOfUser { inputAt = self.now }
+        if event.isUserInput { inputAt = self.now }
         var effects = handle(event)
         effects += finishEvent()
         effects += advanceTour()
@@ -44,22 +44,22 @@ extension ConsoleState {
         switch event {
         case .key(let key): effects += press(key)
         case .paste(let text): paste(text)
-        case .mouse(let mouse): effects += use(mouse)
+        case .mouse(let mouse): effects += handleMouse(mouse)
         case .edited(.success(let body)): effects += run(MessagesPanel.self) { $0.edited(body, $1) } ?? []
         case .edited(.failure(let error)): status = StatusMessage(outcome: .failed, text: "edit: \(error.reason)")
-        case .suspendAsked: effects += leave(.suspend)
+        case .suspendAsked: effects += quitOrSuspend(.suspend)
         case .resize(let size):
             self.size = size
             if isTooSmall, dialog is ConfirmDialog { closeDialog() }
         case .monitor(let monitor):
             receive(monitor)
         case .reread(let ticket, let result): effects += receiveBlastRadius(ticket, result)
-        case .contextOpened(let ticket, .success): effects += opened(ticket, failure: nil)
-        case .contextOpened(let ticket, .failure(let error)): effects += opened(ticket, failure: error)
+        case .contextOpened(let ticket, .success): effects += finishOpeningContext(ticket, failure: nil)
+        case .contextOpened(let ticket, .failure(let error)): effects += finishOpeningContext(ticket, failure: error)
         case .performed(let mutation, let result):
             if mutation.kind == .purge, case .success = result { effects.append(.monitor(.purged(mutation.target))) }
             effects += finishChange(mutation, result)
-        case .verified(let mutation, let isDone): effects += verified(mutation, isDone: isDone)
+        case .verified(let mutation, let isDone): effects += recordVerification(of: mutation, isDone: isDone)
         case .news(let news): effects += apply(news)
         case .interrupted(let moves): status = .interrupted(moves)
         case .trouble(let text): status = StatusMessage(outcome: .failed, text: text)
@@ -128,7 +128,7 @@ extension ConsoleState {
         }
         if panel != .queues { updateList(of: panel) }
         for panel in PanelID.inBackground { afterAnswer(in: panel, hasSameLists: hasSameLists) }
-        if let detail = openDetail { list.detail.settle(detail.lines) }
+        if let detail = openDetail { list.detail.followLink(in: detail.lines) }
     }
 
     /// Brings the rows of one panel up to date with the monitor.
@@ -150,12 +150,12 @@ extension ConsoleState {
     /// Updates the derived state and collects the due effects. It runs after every event.
     private mutating func finishEvent() -> [Effect] {
         panelSize = panelArea(on: size).size
-        list.settleWindow(height: listLayout.rowCount)
+        list.scrollToSelection(height: listLayout.rowCount)
         let state = self
         var effects = follower.follow(state).map(Effect.monitor)
         for panel in PanelID.inBackground { effects += afterEvent(in: panel) }
         effects += ringBell()
-        effects += checkUnknownResults() + settlePreview() + settleBulkDialog()
+        effects += checkUnknownResults() + requestFormPreview() + requestBulkSideEffects()
         effects += refreshConfirmation()
         return effects
     }
@@ -164,7 +164,7 @@ extension ConsoleState {
     private mutating func refreshConfirmation() -> [Effect] {
         guard var confirmation = dialog as? ConfirmDialog else { return [] }
         let ticket = nextTicket()
-        guard confirmation.wantsReading(at: now, as: ticket) else { return [] }
+        guard confirmation.beginRereadIfDue(at: now, ticket: ticket) else { return [] }
         dialog = confirmation
         return [.reread(ticket, confirmation.mutation)]
     }
@@ -187,7 +187,7 @@ extension ConsoleState {
         }
         guard var confirmation = dialog as? ConfirmDialog, confirmation.ticket == ticket else { return [] }
         if confirmation.isNeedless(after: result) { return send(confirmation.mutation) }
-        confirmation.read(result)
+        confirmation.recordLookup(result)
         dialog = confirmation
         return []
     }
@@ -195,7 +195,7 @@ extension ConsoleState {
     private mutating func finishChange(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>)
         -> [Effect]
     {
-        watch(mutation, after: result)
+        trackIfResultUnknown(mutation, after: result)
         log(mutation, result)
         if case .success(let outcome) = result { tour?.observe(mutation, outcome, by: lastAction, at: now) }
         if bulkRun?.sent == mutation { return finishBulkStep(mutation, result) }
@@ -203,7 +203,11 @@ extension ConsoleState {
         let effects = apply(mutation.didEnd(self, result))
         finishForm(of: mutation, result)
         guard case .success(let outcome) = result else { return effects }
-        if case .moved(let tally, _) = outcome { conclude(mutation.ended(with: tally)) } else { conclude(mutation) }
+        if case .moved(let tally, _) = outcome {
+            followUpOnSuccess(of: mutation.adjusted(to: tally))
+        } else {
+            followUpOnSuccess(of: mutation)
+        }
         return effects + [.monitor(.refresh)]
     }
 
@@ -213,12 +217,12 @@ extension ConsoleState {
     {
         let effects = mutation.job == nil ? [] : apply(mutation.didEnd(self, result))
         bulkRun?.record(result)
-        if let undo = bulkRun?.completedUndo { undoable.removeAll(where: undo.settles) }
-        return effects + nextOfBulk()
+        if let undo = bulkRun?.completedUndo { undoable.removeAll(where: undo.supersedes) }
+        return effects + sendNextBulkChange()
     }
 
     /// Follows up on a successful change: closes the object that it removed, and offers its undo.
-    mutating func conclude(_ mutation: Mutation) {
+    mutating func followUpOnSuccess(of mutation: Mutation) {
         if let ref = mutation.removes { closeDetail(of: ref) }
         if let undo = mutation.undo, !undo.steps.isEmpty {
             undoable.append(undo)

@@ -158,7 +158,7 @@ extension ConsoleState {
         guard let since = contextList.polledSince else { return bell.forgetContexts() }
         guard bell.seen.answers != contextList.lines.map(\.answeredAt) else { return }
         bell.seen.answers = contextList.lines.map(\.answeredAt)
-        for line in contextList.lines where !line.isShown {
+        for line in contextList.lines where !line.isCurrent {
             guard let answeredAt = line.answeredAt, answeredAt >= since else { continue }
             bell.observe(line.problems, on: line.label.name, at: now)
         }
@@ -174,7 +174,7 @@ extension ConsoleState {
             return
         }
         let canReplaceStatus =
-            status?.outcome != .pending && status != failover.lossStatus && now - statusAt >= Self.statusReadingTime
+            status?.outcome != .pending && status != failover.incidentStatus && now - statusAt >= Self.statusReadingTime
         guard !line.wasShown, status == nil || canReplaceStatus else { return }
         status = line.status
         bell.line?.wasShown = true

@@ -18,7 +18,7 @@ struct Recorder {
     /// - Throws: If a file cannot be written. That file is not used again, so each failure is thrown only once.
     mutating func save(_ state: inout ConsoleState, isLast: Bool = false) throws {
         let newEvents = state.eventHistory.takeUnsaved()
-        if isLast { state.past.close() }
+        if isLast { state.past.finishPendingMoment() }
         defer { if isLast { writer?.close() } }
         try writer?.add(state.past, newEvents, of: state.brokerName)
         // The file is taken here and put back only if the write succeeds.

@@ -36,7 +36,7 @@ package struct DemoStory {
     ///
     /// - Parameter say: Receives the output: a single line, or a whole screen as one string.
     /// - Throws: ``Failure``, or `CancellationError`.
-    package static func tell(on broker: ConsoleBroker, actionLog: ActionLog, say: @escaping (String) -> Void)
+    package static func run(on broker: ConsoleBroker, actionLog: ActionLog, say: @escaping (String) -> Void)
         async throws
     {
         let console = UnattendedConsole(

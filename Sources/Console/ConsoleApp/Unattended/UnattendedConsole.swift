@@ -111,7 +111,7 @@ package final class UnattendedConsole {
         if let reason = state.majorityRefusal(of: action) {
             throw Refusal(description: "\(mutation.words.verb) \(mutation.words.title): \(reason)")
         }
-        var radius = try await mutation.readAnew(session.client.endpoint).get()
+        var radius = try await mutation.readConsequences(session.client.endpoint).get()
         radius.statisticsInterval = state.monitor.capabilities?.statisticsInterval ?? .zero
         return Plan(
             sentences: radius.sentences(at: radius.readAt) + summary, isHarmless: radius.isHarmless,

@@ -48,7 +48,7 @@ package struct Column<Item>: Sendable {
     }
 
     /// Whether it is placed before the name. The user cannot hide or move such a column.
-    package var leads: Bool { layout.leads }
+    package var isBeforeName: Bool { layout.isBeforeName }
     package var isShown: Bool { layout.width > 0 }
     package var isName: Bool { layout.isName }
     package var alignsRight: Bool { layout.alignsRight }
@@ -85,7 +85,7 @@ struct ColumnLayout {
     /// Whether abbreviations in the cells are spelled out as words when there is room.
     var isSpelled = false
     /// Whether the column is placed before the name.
-    var leads = false
+    var isBeforeName = false
     /// Whether the column is left out while all its cells are empty.
     var hidesIfEmpty = false
     /// Whether other columns are dropped before a name is truncated.
@@ -208,10 +208,10 @@ extension Column {
     package func wider(_ widths: (table: Int, width: Int)...) -> Self { with { $0.layout.wider = widths } }
 
     /// Narrower tables leave the column out.
-    package func from(_ tableWidth: Int) -> Self { with { $0.layout.minTableWidth = tableWidth } }
+    package func minTableWidth(_ tableWidth: Int) -> Self { with { $0.layout.minTableWidth = tableWidth } }
 
     /// Places the column before the name.
-    package var leading: Self { with { $0.layout.leads = true } }
+    package var leading: Self { with { $0.layout.isBeforeName = true } }
 
     /// The column is left out while all its cells are empty.
     package var hiddenIfEmpty: Self { with { $0.layout.hidesIfEmpty = true } }

@@ -10,10 +10,10 @@ package struct RowWindow: Hashable, Sendable {
     package init() {}
 
     /// Forgets the line of the selected row, because the user has moved the selection.
-    package mutating func release() { line = nil }
+    package mutating func forgetSelectedLine() { line = nil }
 
     /// Brings the selected row into the window.
-    package mutating func settle(cursor: Int, count: Int, height: Int) {
+    package mutating func scroll(toCursor cursor: Int, count: Int, height: Int) {
         if keepsRowInPlace, let line {
             top = max(0, min(cursor - line, count - height))
         }

@@ -135,7 +135,9 @@ extension Table {
     private func wantedWidth(of index: Int, currentWidth: Int, width: Int) -> Int {
         let column = columns[index]
         if column.isName { return currentWidth }
-        if column.layout.leads { return max(currentWidth, min(longest(index), width / Self.leadingShareDivisor)) }
+        if column.layout.isBeforeName {
+            return max(currentWidth, min(longest(index), width / Self.leadingShareDivisor))
+        }
         let isWide = width > Self.standardWidth
         // A wide table reserves one cell for the sort arrow, even if it is not sorted by this column.
         let titleWidth =

@@ -30,8 +30,8 @@ package struct Table<Item> {
 
     /// The indices of the columns, from the left.
     var order: [Int] {
-        let leadingColumns = columns.indices.filter { columns[$0].leads }
-        let otherColumns = (chosen ?? Array(columns.indices)).filter { !columns[$0].leads }
+        let leadingColumns = columns.indices.filter { columns[$0].isBeforeName }
+        let otherColumns = (chosen ?? Array(columns.indices)).filter { !columns[$0].isBeforeName }
         return (leadingColumns + otherColumns).filter { index in
             let isHiddenAsEmpty = columns[index].layout.hidesIfEmpty && longest(index) <= 0
             return !omitted.contains(index) && !isHiddenAsEmpty
@@ -124,7 +124,7 @@ package struct Table<Item> {
         let hasRoomForWords = column.layout.isSpelled && longest(place.index) <= width
         var texts = items.map { column.text($0, hasRoomForWords ? .max : width) }
         if column.holdsText { texts = texts.map { shorten($0, width) } }
-        if column.isName || column.leads { texts = TextWidth.cutDistinct(texts, width) }
+        if column.isName || column.isBeforeName { texts = TextWidth.cutDistinct(texts, width) }
         return texts
     }
 

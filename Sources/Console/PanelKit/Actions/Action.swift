@@ -29,7 +29,7 @@ package final class Action: Sendable {
     package let naming: Naming
     /// Returns another action to run in place of this one for the current selection, or nil. That action's own
     /// conditions then apply.
-    package let standIn: @Sendable (any PanelContext) -> Action?
+    package let substitute: @Sendable (any PanelContext) -> Action?
     /// How it moves a selection; nil if it moves none.
     package let step: Step?
     /// Runs the action, after the console has checked the conditions. Nil for the actions that the console implements
@@ -40,7 +40,7 @@ package final class Action: Sendable {
         name: String, defaultKeys: [Key], label: String, description: String, scope: Scope = .panelsThatNameIt,
         group: Group, isDangerous: Bool = false, needsSelection: Bool = false, needs: [Precondition] = [],
         footerRank: Int? = nil, naming: Naming = .none,
-        standIn: @escaping @Sendable (any PanelContext) -> Action? = { _ in nil },
+        substitute: @escaping @Sendable (any PanelContext) -> Action? = { _ in nil },
         step: Step? = nil, run: (@Sendable (any PanelContext) -> [PanelEffect])? = nil
     ) {
         self.name = name
@@ -55,7 +55,7 @@ package final class Action: Sendable {
         self.footerRank = footerRank
         self.naming = naming
         self.step = step
-        self.standIn = standIn
+        self.substitute = substitute
         self.run = run
     }
 

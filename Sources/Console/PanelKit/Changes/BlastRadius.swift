@@ -50,13 +50,13 @@ package struct BlastRadius: Sendable {
         let lag = statisticsInterval > .zero ? ", statistics update every \(Figures.age(statisticsInterval))" : ""
         let mainPhrases = describe(age + lag).map { (text: $0, role: ThemeRole.text) }
         // A short screen drops the last sentences, so the side effects, which the user does not expect, come early.
-        return mainPhrases.prefix(1) + unexpected + mainPhrases.dropFirst()
+        return mainPhrases.prefix(1) + warningPhrases + mainPhrases.dropFirst()
     }
 
     package func sentences(at now: Duration) -> [String] { phrases(at: now).map(\.text) }
 
     /// The warnings and the side effects.
-    var unexpected: [Phrase] {
+    var warningPhrases: [Phrase] {
         let role: ThemeRole = effects.endangersMessages ? .warning : .text
         return (warnings + effects.planWarnings).map { ($0, .warning) } + effects.sentences.map { ($0, role) }
     }

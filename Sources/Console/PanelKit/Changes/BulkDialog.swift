@@ -72,7 +72,7 @@ package struct BulkDialog: Sendable {
         return variant.typingReason
     }
 
-    package var takesYes: Bool { typingReason == nil }
+    package var isConfirmedByY: Bool { typingReason == nil }
 
     package var canConfirm: Bool {
         guard case .known = lookup else { return false }
@@ -84,7 +84,7 @@ package struct BulkDialog: Sendable {
         let sideEffects: [Phrase] =
             switch lookup {
             case .pending: [("Checking for side effects …", .text)]
-            case .known(let radius): radius.unexpected + radius.describe("").map { ($0, .text) }
+            case .known(let radius): radius.warningPhrases + radius.describe("").map { ($0, .text) }
             case .failed(let error): [("Could not check for side effects: \(error.message)", .text)]
             }
         return variant.words(Figures.age(age(at: now))).map { ($0, .text) } + sideEffects
@@ -101,7 +101,7 @@ package struct BulkDialog: Sendable {
         return age > BlastRadius.maxAge
     }
 
-    private var stops: [Focus] {
+    private var focusOrder: [Focus] {
         (typingReason == nil ? [.cancel, .confirm] : [.cancel, .field, .confirm])
             + (alternative == nil ? [] : [.option])
     }
@@ -117,8 +117,8 @@ package struct BulkDialog: Sendable {
         case (.backTab, _), (.up, _), (.left, .confirm): moveFocus(by: -1)
         case (" ", .option), (.enter, .option): toggleCopies()
         case (.enter, _): return canConfirm ? .confirmed : .stays
-        case ("y", _) where takesYes: return isPastDelay && canConfirm ? .confirmed : .stays
-        case ("n", _) where takesYes: return .cancelled
+        case ("y", _) where isConfirmedByY: return isPastDelay && canConfirm ? .confirmed : .stays
+        case ("n", _) where isConfirmedByY: return .cancelled
         case (_, .field): field.handle(key)
         // The focus starts on Cancel even if the number is required, so typing a digit moves it to the field.
         case (.character(let digit), .cancel) where digit.isNumber && typingReason != nil && isPastDelay:
@@ -141,8 +141,8 @@ package struct BulkDialog: Sendable {
     }
 
     private mutating func moveFocus(by step: Int) {
-        let place = stops.firstIndex(of: focus) ?? 0
-        focus = stops[(place + step + stops.count) % stops.count]
+        let place = focusOrder.firstIndex(of: focus) ?? 0
+        focus = focusOrder[(place + step + focusOrder.count) % focusOrder.count]
     }
 }
 

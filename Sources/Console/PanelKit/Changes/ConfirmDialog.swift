@@ -75,7 +75,7 @@ package struct ConfirmDialog: Sendable {
 
     /// The index of the "keep a copy" switch, or of any other first switch that is not a condition. As a shortcut,
     /// Space toggles it while a button has the focus, because Tab reaches the buttons first.
-    package var copyOption: Int? { stops.contains(.name) ? nil : options.firstIndex { !$0.isCondition } }
+    package var copyOption: Int? { focusOrder.contains(.name) ? nil : options.firstIndex { !$0.isCondition } }
 
     /// The change to send, with the way to undo it.
     package var confirmed: Mutation {
@@ -83,7 +83,7 @@ package struct ConfirmDialog: Sendable {
     }
 
     /// The controls that can currently have the focus, in tab order.
-    package var stops: [Focus] {
+    package var focusOrder: [Focus] {
         var stops: [Focus] = [.cancel]
         if case .failed = lookup { return stops }
         if typingReason != nil { stops.append(.name) }
@@ -92,7 +92,7 @@ package struct ConfirmDialog: Sendable {
     }
 
     /// Whether `y` confirms. Once the user has begun to type a name, `y` is a letter of that name.
-    package var takesYes: Bool { typingReason == nil && typedName.text.isEmpty && stops.contains(.confirm) }
+    package var isConfirmedByY: Bool { typingReason == nil && typedName.text.isEmpty && focusOrder.contains(.confirm) }
 
     /// Whether the change can be confirmed now.
     package var canConfirm: Bool {
@@ -117,7 +117,7 @@ package struct ConfirmDialog: Sendable {
     }
 
     /// Records the result of reading the object, and updates whether its name must be typed.
-    package mutating func read(_ result: Result<BlastRadius, EndpointError>) {
+    package mutating func recordLookup(_ result: Result<BlastRadius, EndpointError>) {
         isReadingAgain = false
         switch result {
         case .success(let radius):
@@ -147,7 +147,7 @@ package struct ConfirmDialog: Sendable {
     }
 
     /// Whether the object should be read again. If so, the request counts as in flight from then on.
-    package mutating func wantsReading(at now: Duration, as ticket: Ticket) -> Bool {
+    package mutating func beginRereadIfDue(at now: Duration, ticket: Ticket) -> Bool {
         let needsReading =
             if case .known(let radius) = lookup { now - radius.readAt > Self.maxRadiusAge } else { isSwitched }
         guard needsReading, !isReadingAgain else { return false }
@@ -171,12 +171,12 @@ package struct ConfirmDialog: Sendable {
             guard isPastDelay else { return .stays }
             if focus == .cancel { return .cancelled }
             return canConfirm && !isOutdated(at: now) ? .confirmed : .stays
-        case ("y", _) where takesYes:
+        case ("y", _) where isConfirmedByY:
             return isPastDelay && canConfirm && !isOutdated(at: now) ? .confirmed : .stays
-        case ("n", _) where takesYes: return .cancelled
+        case ("n", _) where isConfirmedByY: return .cancelled
         case (_, .name): typedName.handle(key)
         // The focus starts on Cancel even if the name is required, so typing a character moves it to the name field.
-        case (.character, .cancel) where stops.contains(.name) && isPastDelay:
+        case (.character, .cancel) where focusOrder.contains(.name) && isPastDelay:
             focus = .name
             typedName.handle(key)
         case (.right, .cancel), (.left, .confirm): moveFocus(by: focus == .cancel ? 1 : -1)
@@ -208,7 +208,7 @@ package struct ConfirmDialog: Sendable {
     package mutating func paste(_ line: String) { refusedPaste = true }
 
     private mutating func moveFocus(by step: Int) {
-        let stops = stops
+        let stops = focusOrder
         let place = stops.firstIndex(of: focus) ?? 0
         focus = stops[(place + step + stops.count) % stops.count]
     }

@@ -22,8 +22,8 @@ package struct Mutation: Sendable {
     /// The complete request, for changes whose ``logged`` settings omit a part of it. It is used only to compare two
     /// changes.
     package var request: (any Hashable & Sendable)?
-    /// Reads the target object and describes what will happen to it. ``readAnew(_:)`` adds the side effects on other
-    /// objects.
+    /// Reads the target object and describes what will happen to it. ``readConsequences(_:)`` adds the side effects on
+    /// other objects.
     package var readBlastRadius: Describe
     /// Whether the change's form previews the result of ``readBlastRadius``, so that no separate confirmation is
     /// needed.
@@ -167,7 +167,7 @@ package struct Mutation: Sendable {
     }
 
     /// Reads everything that a confirmation shows.
-    package func readAnew(_ endpoint: any Inspecting) async -> Result<BlastRadius, EndpointError> {
+    package func readConsequences(_ endpoint: any Inspecting) async -> Result<BlastRadius, EndpointError> {
         do throws(EndpointError) {
             let effects = try await SideEffects.read(changes, at: endpoint)
             var radius = try await readBlastRadius(endpoint, effects)
@@ -228,7 +228,7 @@ package struct Undo: Sendable {
 
     /// Whether completing this undo makes `other` unnecessary. If `other` restores a different safety copy, it is still
     /// needed, because that copy holds different messages.
-    package func settles(_ other: Undo) -> Bool {
+    package func supersedes(_ other: Undo) -> Bool {
         guard other.target == target else { return false }
         return other.steps.allSatisfy { $0.job == nil || steps.contains($0) }
     }

@@ -14,7 +14,7 @@ package protocol Dialog: Sendable {
     /// endpoint.
     var preparesChange: Bool { get }
     /// Whether it is a question that `y` confirms.
-    var takesYes: Bool { get }
+    var isConfirmedByY: Bool { get }
 
     /// Takes one line of a pasted text.
     mutating func paste(_ line: String)
@@ -24,7 +24,7 @@ extension Dialog {
     package var resources: Set<Resource> { [] }
     package var freezesRows: Bool { true }
     package var preparesChange: Bool { false }
-    package var takesYes: Bool { false }
+    package var isConfirmedByY: Bool { false }
 
     package mutating func paste(_ line: String) {}
 }

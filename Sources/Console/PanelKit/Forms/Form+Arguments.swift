@@ -46,7 +46,7 @@ extension Form {
             throw Problem(field, "\(name): \(valueText) is not valid JSON")
         }
         if let refusal = kind?.refusal(of: value) { throw Problem(field, "\(name): '\(valueText)' is \(refusal)") }
-        if kind == nil, let suggestion = known.meant(by: name, value: value) {
+        if kind == nil, let suggestion = known.suggestion(for: name, value: value) {
             throw Problem(field, "unknown name \(name). Did you mean \(suggestion)?")
         }
         return value

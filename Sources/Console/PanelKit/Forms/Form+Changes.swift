@@ -25,9 +25,9 @@ extension Form {
     }
 
     /// A form that runs a further step when it is submitted, instead of sending a change.
-    package static func leading(
+    package static func withNextStep(
         _ title: String, verb: String, warning: String? = nil, fields: [Field], at now: Duration,
-        to step: @escaping @Sendable ([Field]) throws(Problem) -> FormSequel.Step
+        step: @escaping @Sendable ([Field]) throws(Problem) -> FormSequel.Step
     ) -> Form {
         Form(
             title, verb: verb, warning: warning, fields: fields, at: now,

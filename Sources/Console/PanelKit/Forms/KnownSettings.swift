@@ -80,7 +80,7 @@ package struct KnownSettings: Sendable {
 
     /// The known name that the user probably meant by an unknown name: one that differs only by `x-`, by underscores or
     /// by a typo. This check matters because brokers silently ignore an argument that they do not know.
-    func meant(by name: String, value: JSONValue) -> String? {
+    func suggestion(for name: String, value: JSONValue) -> String? {
         let normalizedName = name.lowercased().replacing("_", with: "-")
         // A binding's other arguments are header names, so "match" and "x-batch" are not typos.
         if let matchKind = kinds["x-match"] {

@@ -34,7 +34,7 @@ package struct DetailCursor: Sendable {
     }
 
     /// Moves to the next or the previous section, wrapping around at the ends.
-    package mutating func turn(_ step: Int, in lines: [ObjectDetail.Line], height: Int) {
+    package mutating func moveToSection(by step: Int, in lines: [ObjectDetail.Line], height: Int) {
         let heads = lines.indices.filter { if case .head = lines[$0] { true } else { false } }
         guard !heads.isEmpty else { return }
         // The current section is the one with the last heading at or above the selected line.
@@ -55,7 +55,7 @@ package struct DetailCursor: Sendable {
 
     /// Moves the selection to the line that now has the selected link. Several lines may have the same link, such as
     /// the settings of one policy, so the nearest is chosen. If no line has the link, ``link`` is cleared.
-    package mutating func settle(_ lines: [ObjectDetail.Line]) {
+    package mutating func followLink(in lines: [ObjectDetail.Line]) {
         guard let link else { return }
         let linesWithLink = lines.indices.filter { lines[$0].link == link }
         let nearestLine = linesWithLink.min { abs($0 - line) < abs($1 - line) }

@@ -152,5 +152,5 @@ extension MonitorState {
 
 extension Sample {
     /// The text that a box shows until this list has arrived; nil once it has.
-    package var absence: String? { value == nil ? error?.message ?? "Loading …" : nil }
+    package var placeholderText: String? { value == nil ? error?.message ?? "Loading …" : nil }
 }

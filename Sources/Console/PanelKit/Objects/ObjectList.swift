@@ -45,7 +45,7 @@ package struct ObjectList: Sendable {
     private var isChosen = false
     /// An object that the user has just created. It is selected once it is listed, unless the user selects another
     /// first.
-    package var awaited: ObjectRef?
+    package var pendingSelection: ObjectRef?
     /// Where to put the selection when another page arrives.
     private var landing = Landing.stay
 
@@ -96,7 +96,9 @@ package struct ObjectList: Sendable {
             longestCells = Table.longestCells(of: rows, in: listing.columns)
         }
         restoreSelection()
-        if !frozen, let awaited, let row = rows.firstIndex(where: { $0.ref == awaited }) { select(row: row) }
+        if !frozen, let pendingSelection, let row = rows.firstIndex(where: { $0.ref == pendingSelection }) {
+            select(row: row)
+        }
     }
 
     /// Updates the values of the rows, without adding, removing or moving any.
@@ -146,10 +148,10 @@ package struct ObjectList: Sendable {
     package mutating func select(row: Int) {
         guard !rows.isEmpty else { return }
         isChosen = true
-        awaited = nil
+        pendingSelection = nil
         cursor = min(max(0, row), rows.count - 1)
         selection = rows[cursor].ref
-        window.release()
+        window.forgetSelectedLine()
     }
 
     /// Selects the row of an object, and returns whether it is listed.
@@ -163,17 +165,19 @@ package struct ObjectList: Sendable {
     /// Keeps the selected object selected when rows move, because the user is working with it.
     package mutating func keepSelection() {
         isChosen = true
-        awaited = nil
+        pendingSelection = nil
     }
 
     /// Selects the first row of the next page, or the last one of the previous page, once it arrives.
-    package mutating func land(afterTurning step: Int) { landing = step > 0 ? .first : .last }
+    package mutating func selectEdgeOfNextPage(step: Int) { landing = step > 0 ? .first : .last }
 
     /// The first row to show in a window of `height` rows, so that the selection is visible.
     package func top(height: Int) -> Int { window.top(cursor: cursor, count: rows.count, height: height) }
 
     /// Brings the selection onto the screen.
-    package mutating func settleWindow(height: Int) { window.settle(cursor: cursor, count: rows.count, height: height) }
+    package mutating func scrollToSelection(height: Int) {
+        window.scroll(toCursor: cursor, count: rows.count, height: height)
+    }
 
     // MARK: Detail
 

@@ -2,7 +2,8 @@ import WarrenBasics
 package import WarrenConsoleKit
 package import WarrenTerminal
 
-/// What a tall screen shows in the rows that a detail does not need: the object's charts, and tables of related objects.
+/// What a tall screen shows in the rows that a detail does not need: the object's charts, and tables of related
+/// objects.
 package struct RelatedObjects {
     /// A boxed table of related objects, with the same columns as in the panel that lists them.
     package struct List {

@@ -45,8 +45,8 @@ package struct Frame: Hashable, Sendable {
         _ text: some StringProtocol, column: Int, row: Int, style: Style = .plain, width: Int? = nil
     ) -> Int {
         guard row >= 0, row < size.rows, column < size.columns else { return 0 }
-        let start = Rect.near(column)
-        let end = min(size.columns, start + max(Rect.near(width ?? size.columns - start), 0))
+        let start = Rect.clamped(column)
+        let end = min(size.columns, start + max(Rect.clamped(width ?? size.columns - start), 0))
         var pen = start
         for (glyph, width) in GlyphSequence(text) {
             if pen >= end { break }
@@ -100,10 +100,10 @@ package struct Frame: Hashable, Sendable {
     /// Copies another frame over this one, with its top left corner at `column` and `row`. Its cursor is copied too, if
     /// it has one.
     package mutating func draw(_ other: Frame, column: Int, row: Int) {
-        let left = Rect.near(column)
-        let top = Rect.near(row)
+        let left = Rect.clamped(column)
+        let top = Rect.clamped(row)
         if let place = other.cursor {
-            cursor = Cursor(column: left + Rect.near(place.column), row: top + Rect.near(place.row))
+            cursor = Cursor(column: left + Rect.clamped(place.column), row: top + Rect.clamped(place.row))
         }
         for sourceRow in 0..<other.size.rows {
             // A row as wide as the frame cannot split a wide character, so it is copied in one step.

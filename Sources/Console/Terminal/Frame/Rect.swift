@@ -11,10 +11,10 @@ package struct Rect: Hashable, Sendable {
 
     /// An area. A negative extent becomes 0, and all values are limited so that sums cannot overflow.
     package init(column: Int, row: Int, columns: Int, rows: Int) {
-        self.column = Self.near(column)
-        self.row = Self.near(row)
-        self.columns = max(Self.near(columns), 0)
-        self.rows = max(Self.near(rows), 0)
+        self.column = Self.clamped(column)
+        self.row = Self.clamped(row)
+        self.columns = max(Self.clamped(columns), 0)
+        self.rows = max(Self.clamped(rows), 0)
     }
 
     /// The whole of a frame of this size.
@@ -25,20 +25,20 @@ package struct Rect: Hashable, Sendable {
     package var size: Size { Size(columns: columns, rows: rows) }
 
     /// The first column to the right of the area.
-    package var endColumn: Int { Self.near(column) + columns }
+    package var endColumn: Int { Self.clamped(column) + columns }
 
     /// The first row below the area.
-    package var endRow: Int { Self.near(row) + rows }
+    package var endRow: Int { Self.clamped(row) + rows }
 
     /// The area without this many columns and rows on each side.
     package func inset(columns: Int = 0, rows: Int = 0) -> Rect {
-        let x = Self.near(columns)
-        let y = Self.near(rows)
+        let x = Self.clamped(columns)
+        let y = Self.clamped(rows)
         return Rect(
-            column: Self.near(column) + x, row: Self.near(row) + y, columns: self.columns - 2 * x,
+            column: Self.clamped(column) + x, row: Self.clamped(row) + y, columns: self.columns - 2 * x,
             rows: self.rows - 2 * y)
     }
 
     /// Limits a coordinate, so that the sum of a few of them cannot overflow.
-    static func near(_ value: Int) -> Int { min(max(value, -1_000_000), 1_000_000) }
+    static func clamped(_ value: Int) -> Int { min(max(value, -1_000_000), 1_000_000) }
 }

@@ -18,7 +18,7 @@ extension Screen {
         ]
         let isPasting = decoder.pasted != nil
         let timeout_ms = Self.pollTimeout(timeout, isPasting: isPasting)
-        let readyCount = signals.admitted { poll(&sources, 3, timeout_ms) }
+        let readyCount = signals.whileUnblocked { poll(&sources, 3, timeout_ms) }
         // Check for signals whatever `poll` returned, because one may have interrupted it or arrived just after it.
         var events = signals.pipe.drain().compactMap { event(of: Int32($0)) }
         if readyCount <= 0, events.isEmpty {

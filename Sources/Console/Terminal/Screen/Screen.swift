@@ -153,7 +153,7 @@ package final class Screen {
     /// Restores the terminal for another program, such as an editor, and then draws the last frame again. A ctrl-c
     /// meanwhile is meant for that program.
     package func lend<Value>(to work: () -> Value) -> Value {
-        Signals.droppingTyped { withoutScreen(work) }
+        Signals.ignoringKeyboardSignals { withoutScreen(work) }
     }
 
     private func withoutScreen<Value>(_ work: () -> Value) -> Value {

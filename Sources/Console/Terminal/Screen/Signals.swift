@@ -32,7 +32,7 @@ final class Signals {
 
     /// Unblocks the signals while `wait` runs, which must poll the pipe. Signals that were pending are written to the
     /// pipe first.
-    func admitted<Value>(during wait: () -> Value) -> Value {
+    func whileUnblocked<Value>(_ wait: () -> Value) -> Value {
         Screen.unblockSignals()
         defer { Screen.blockSignals() }
         return wait()
@@ -59,7 +59,7 @@ final class Signals {
     ///
     /// Blocking the signals is not enough, because swift-subprocess 1.0 waits for programs on a thread that unblocks
     /// all signals.
-    static func droppingTyped<Value>(during work: () -> Value) -> Value {
+    static func ignoringKeyboardSignals<Value>(during work: () -> Value) -> Value {
         // Install an empty handler, because the other program would inherit SIG_IGN but does not inherit a handler.
         let previousActions = [SIGINT, SIGQUIT, SIGTSTP].map { number in
             var former = sigaction()

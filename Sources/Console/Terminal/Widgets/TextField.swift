@@ -101,7 +101,7 @@ package struct TextField: Hashable, Sendable {
         }
         frame.fill(Rect(column: column, row: row, columns: width, rows: 1), style: style)
         frame.put(letters[start...].joined(), column: column, row: row, style: style, width: width)
-        if hasFocus { frame.cursor = Frame.Cursor(column: Rect.near(column) + widthBeforeCursor, row: row) }
+        if hasFocus { frame.cursor = Frame.Cursor(column: Rect.clamped(column) + widthBeforeCursor, row: row) }
     }
 
     private var wordStart: Int {

@@ -63,8 +63,8 @@ final class AuditedQueue {
     }
 
     /// Whether the setting is an `x-` argument of the queue's declaration, which no policy can change.
-    func declares(_ setting: String) -> Bool { info.arguments["x-" + setting] != nil }
+    func hasArgument(_ setting: String) -> Bool { info.arguments["x-" + setting] != nil }
 
     /// Whether an argument or a policy has a setting.
-    func has(_ setting: String) -> Bool { declares(setting) || policy[setting] != nil }
+    func hasSetting(_ setting: String) -> Bool { hasArgument(setting) || policy[setting] != nil }
 }

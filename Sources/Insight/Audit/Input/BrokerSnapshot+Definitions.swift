@@ -23,7 +23,7 @@ extension BrokerSnapshot {
         addShovelBindings(definitions, defaultVhost: defaultVhost)
         readForwarders(definitions, defaultVhost: defaultVhost)
         addStandardExchanges()
-        leftOut = index.leftOut
+        ignoredPolicies = index.ignoredPolicies
         guard let onlyVhost else { return }
         queues.removeAll { $0.vhost.exact != onlyVhost.exact }
         exchanges.removeAll { $0.vhost.exact != onlyVhost.exact }

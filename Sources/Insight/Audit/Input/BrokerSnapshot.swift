@@ -22,7 +22,7 @@ package struct BrokerSnapshot: Sendable {
     /// The parts of the broker that could not be read, in sentences. With a gap the broker gets no grade.
     var gaps: [String] = []
     /// The policies of a file that could not be matched to its queues and exchanges.
-    var leftOut: [(policy: PolicyInfo, cause: String)] = []
+    var ignoredPolicies: [(policy: PolicyInfo, cause: String)] = []
     /// Whether the snapshot is from a file that names no RabbitMQ version, so that the version was guessed.
     var isVersionAssumed = false
 

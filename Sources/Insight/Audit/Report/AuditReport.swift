@@ -37,13 +37,14 @@ package struct AuditReport: Sendable {
         product = snapshot.broker.productTitle
         isLive = snapshot.isLive
         ignored = allFindings.count - keptFindings.count
-        let alreadyLeftOut = Set(snapshot.leftOut.map(\.policy))
-        let leftOut = snapshot.leftOut + auditor.policies.leftOut.filter { !alreadyLeftOut.contains($0.policy) }
-        var remarks = snapshot.gaps + leftOut.map { "The policy \($0.policy.name) was left out: \($0.cause)." }
+        let alreadyLeftOut = Set(snapshot.ignoredPolicies.map(\.policy))
+        let ignoredPolicies =
+            snapshot.ignoredPolicies + auditor.policies.ignoredPolicies.filter { !alreadyLeftOut.contains($0.policy) }
+        var remarks = snapshot.gaps + ignoredPolicies.map { "The policy \($0.policy.name) was left out: \($0.cause)." }
         let isComplete = remarks.isEmpty
         grade = isComplete ? Grade(findings) : nil
         queueCount = auditor.queuesByID.count
-        grades = Self.gradeQueues(of: auditor, by: findings, skippingVhosts: Set(leftOut.map(\.policy.vhost)))
+        grades = Self.gradeQueues(of: auditor, by: findings, skippingVhosts: Set(ignoredPolicies.map(\.policy.vhost)))
         if let remark = Self.remarkOnSource(of: snapshot) { remarks.append(remark) }
         self.remarks = remarks + unusedLines.map { "Line \($0) of the ignore file matches no finding." }
     }

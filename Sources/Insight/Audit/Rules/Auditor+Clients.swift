@@ -5,8 +5,8 @@ import WarrenTopology
 extension Auditor {
     /// The findings about publishers. They lower the broker's grade but no queue's, because the broker does not report
     /// which exchanges a channel publishes to.
-    var publishers: [Finding] {
-        let channelsByClient = Dictionary(grouping: survey.channels) {
+    var publisherFindings: [Finding] {
+        let channelsByClient = Dictionary(grouping: snapshot.channels) {
             ObjectID(vhost: $0.vhost ?? "", name: Self.clientName($0.connectionDetails, user: $0.user))
         }
         return channelsByClient.flatMap { client, channels in
@@ -56,20 +56,20 @@ extension Auditor {
     /// The kind of messages that the broker may count as dropped although they arrive; nil if this client can have
     /// none.
     private func otherCauseOfDrops(_ channels: [ChannelInfo], in vhost: String) -> String? {
-        guard survey.broker.product == .rabbitMQ else { return nil }
-        if delayingVhosts.contains(vhost) { return "delayed messages" }
+        guard snapshot.broker.product == .rabbitMQ else { return nil }
+        if vhostsWithDelayedExchange.contains(vhost) { return "delayed messages" }
         // RabbitMQ 3.10.8 counts direct replies as dropped, but 4.3.6 does not. Only a client that also consumes can be
         // sending replies.
-        let mayReply = !survey.broker.isAtLeast(4, 3) && channels.contains { $0.consumerCount ?? 0 > 0 }
+        let mayReply = !snapshot.broker.isAtLeast(4, 3) && channels.contains { $0.consumerCount ?? 0 > 0 }
         return mayReply ? "direct replies" : nil
     }
 
-    func consuming(of queue: AuditedQueue) -> [Finding] {
+    func consumerFindings(for queue: AuditedQueue) -> [Finding] {
         // Streams are skipped, because they keep their messages after a delivery.
         guard queue.kind != .stream, !queue.isTemporary, var queueConsumers = consumers[queue.id] else { return [] }
         // Skip the consumers of shovels and federation links that run inside the broker, which have no peer address.
         // The forwarding rules check those by their definitions.
-        if survey.forwarders.all.contains(where: { $0.consumes(queue.id) || $0.source == nil }) {
+        if snapshot.forwarders.all.contains(where: { $0.consumes(queue.id) || $0.source == nil }) {
             queueConsumers.removeAll { $0.channelDetails?.peerHost == nil && !$0.isLink }
         }
         return [autoAckFinding(for: queue, queueConsumers), noPrefetchFinding(for: queue, queueConsumers)].compactMap {
@@ -90,7 +90,7 @@ extension Auditor {
         // AMQP 1.0 links are skipped, because they are limited by their credit instead of a prefetch.
         let consumersWithoutPrefetch = queueConsumers.filter {
             $0.ackRequired == true && $0.prefetchCount == 0 && !$0.isLink
-                && !limitedChannels.contains($0.channelDetails?.name ?? "")
+                && !channelsWithGlobalPrefetch.contains($0.channelDetails?.name ?? "")
         }
         guard let steps = consumerSteps(consumersWithoutPrefetch, via: "no prefetch") else { return nil }
         let dropsAtDeliveryLimit = queue.deliveryLimit != nil && queue.deadLetterExchange == nil

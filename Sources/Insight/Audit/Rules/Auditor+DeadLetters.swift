@@ -31,8 +31,8 @@ extension Auditor {
     }
 
     /// The findings about a queue's dead letters. `findings` has the findings about each queue's own settings.
-    func deadLetters(
-        of queue: AuditedQueue, routes: [QueueID: [DeadLetterRoute]], findings: [QueueID: [Finding]]
+    func deadLetterFindings(
+        for queue: AuditedQueue, routes: [QueueID: [DeadLetterRoute]], findings: [QueueID: [Finding]]
     ) -> [Finding] {
         guard let queueRoutes = routes[queue.id] else { return [] }
         if let finding = deadEnd(of: queue, routes: queueRoutes) ?? cycleFinding(from: queue, routes: routes) {
@@ -60,7 +60,7 @@ extension Auditor {
         if queue.keepsDeadLetters {
             return (.warning, "\(deadLetterDescription(of: queue)) pile up in the queue, where no consumer gets them")
         }
-        return (survey.isLive ? .critical : .warning, "\(deadLetterDescription(of: queue)) are dropped")
+        return (snapshot.isLive ? .critical : .warning, "\(deadLetterDescription(of: queue)) are dropped")
     }
 
     private func step(to exchange: String, isWeak: Bool = false) -> Path.Step {
@@ -71,7 +71,8 @@ extension Auditor {
         let (severity, words) = fate(in: queue)
         return finding(
             .deadLetterMissing, severity, queue, behind: [step(to: exchange.name, isWeak: true)],
-            loss: "\(words): the exchange \(exchange.name) \(survey.isLive ? "does not exist" : "is not in the file").",
+            loss:
+                "\(words): the exchange \(exchange.name) \(snapshot.isLive ? "does not exist" : "is not in the file").",
             remedy: "Declare the exchange and bind a queue to it.",
             changes: [.declareFanout(exchange)]
                 + addingSafeQueue(named: exchange.name + ".dead-letters", behind: exchange))
@@ -137,8 +138,8 @@ extension Auditor {
             } else {
                 "is pushed out of the full queue"
             }
-        let isHeld = lastQueue.keepsDeadLetters && survey.broker.product == .rabbitMQ
-        let isByDefaultLimit = isByLimit && !start.has("delivery-limit")
+        let isHeld = lastQueue.keepsDeadLetters && snapshot.broker.product == .rabbitMQ
+        let isByDefaultLimit = isByLimit && !start.hasSetting("delivery-limit")
         return finding(
             .deadLetterCycle, isByDefaultLimit ? .note : .warning, start, behind: steps,
             loss: "A message that \(cause) would come back to this queue without a rejection, so the broker "
@@ -197,6 +198,6 @@ extension Auditor {
                 + (queue.wantsAtLeastOnce ? ": at-least-once has no effect without reject-publish." : "."),
             remedy: "Set dead-letter-strategy to at-least-once and overflow to reject-publish."
                 + (queue.dropsHead ? " The full queue then refuses messages instead of dead-lettering them." : ""),
-            changes: atLeastOnce(for: queue).map { setting($0, of: queue) } ?? [])
+            changes: atLeastOnce(for: queue).map { addingPolicySettings($0, to: queue) } ?? [])
     }
 }

@@ -3,7 +3,7 @@ import WarrenTopology
 
 /// The rules about exchanges.
 extension Auditor {
-    var exchanges: [Finding] {
+    var exchangeFindings: [Finding] {
         // Collect the exchanges that serve as dead-letter or alternate exchanges. If one of them is unbound, that is
         // reported for the queue or exchange that uses it.
         let deadLetterExchanges = queues.compactMap { queue in
@@ -32,12 +32,12 @@ extension Auditor {
         return Finding(
             rule: rule, severity: severity, path: Path([first] + behind),
             subject: Finding.Subject(kind: .exchange, id: exchange.id), loss: loss, remedy: remedy,
-            changes: offered(changes), queues: queues)
+            changes: fixIfOfferable(changes), queues: queues)
     }
 
     private func unboundFinding(_ exchange: RoutingExchange) -> Finding? {
         let info = exchange.info
-        guard exchange.alternate == nil, queues(from: info.id, key: nil) == [] else { return nil }
+        guard exchange.alternate == nil, reachableQueues(from: info.id, key: nil) == [] else { return nil }
         let isUsed = trafficShowsLoss(at: info)
         let isExempt = info.name.hasPrefix("amq.") || info.internal == true
         guard isUsed || !isExempt else { return nil }
@@ -61,7 +61,7 @@ extension Auditor {
 
     /// The steps that give an exchange an alternate exchange with a queue; empty if no policy can do that.
     private func addingAlternate(to info: ExchangeInfo) -> [FixStep] {
-        guard survey.broker.hasPolicies, !info.name.hasPrefix("amq.") else { return [] }
+        guard snapshot.broker.hasPolicies, !info.name.hasPrefix("amq.") else { return [] }
         let newAlternate = ObjectID(vhost: info.vhost, name: info.name + ".unrouted")
         let policyStep = policies.adding(
             ["alternate-exchange": .string(newAlternate.name)], to: info.id, among: "exchanges",
@@ -81,8 +81,8 @@ extension Auditor {
         if isUnusedStandardExchange || routesEveryMessage { return nil }
         let id = ObjectID(vhost: info.vhost, name: name)
         let exists = routing.hasExchange(id)
-        guard !exists || queues(from: id, key: nil) == [] else { return nil }
-        let absence = survey.isLive ? "does not exist" : "is not in the file"
+        guard !exists || reachableQueues(from: id, key: nil) == [] else { return nil }
+        let absence = snapshot.isLive ? "does not exist" : "is not in the file"
         let reason = exists ? "leads to no queue" : absence
         return finding(
             .brokenAlternate, .warning, info,
@@ -123,7 +123,7 @@ extension Auditor {
     /// A Warren cluster and RabbitMQ 4.3 keep all declarations in a Raft log, so transient exchanges survive a restart.
     /// The `durability` drill shows this.
     private var keepsTransientExchanges: Bool {
-        if survey.broker.product == .warren { return nodes.count > 1 }
-        return survey.broker.isRabbitMQ4 && survey.broker.isAtLeast(4, 3)
+        if snapshot.broker.product == .warren { return nodes.count > 1 }
+        return snapshot.broker.isRabbitMQ4 && snapshot.broker.isAtLeast(4, 3)
     }
 }

@@ -6,14 +6,14 @@ import WarrenTopology
 extension Auditor {
     /// The findings about shovels and federation. An upstream gets at most one finding per rule, however many links use
     /// it.
-    var forwarding: [Finding] {
-        let forwarders = survey.forwarders
+    var forwarderFindings: [Finding] {
+        let forwarders = snapshot.forwarders
         let links =
             forwarders.links
-            ?? survey.exchanges.flatMap {
+            ?? snapshot.exchanges.flatMap {
                 forwarders.links(of: $0.id, policy: policies.definition($0.policy, in: $0.vhost))
             }
-        let vhosts = Set(survey.exchanges.map(\.vhost.exact))
+        let vhosts = Set(snapshot.exchanges.map(\.vhost.exact))
         // Audit a forwarder if it is defined in an audited vhost, or publishes to one.
         let auditedForwarders = (forwarders.shovels + links).filter { forwarder in
             let ids = [forwarder.id, forwarder.destination?.id].compactMap { $0 }
@@ -44,7 +44,7 @@ extension Auditor {
         else { return nil }
         guard end.isQueue else {
             return finding(
-                .shovelWithoutTarget, survey.isLive ? .critical : .warning, shovel,
+                .shovelWithoutTarget, snapshot.isLive ? .critical : .warning, shovel,
                 loss: "The shovel drops every message, because \(end.title) routes them to no queue.",
                 remedy: "Bind a queue to \(end.id.name), or delete the shovel.")
         }
@@ -67,7 +67,7 @@ extension Auditor {
     }
 
     private func deletedBacklogFinding(for forwarder: Forwarder) -> Finding? {
-        guard survey.broker.product == .rabbitMQ, forwarder.deletesBacklog == true else { return nil }
+        guard snapshot.broker.product == .rabbitMQ, forwarder.deletesBacklog == true else { return nil }
         if forwarder.kind == .shovel {
             return finding(
                 .backlogDeleted, .warning, forwarder,

@@ -4,7 +4,7 @@ import WarrenTopology
 /// The rules about a queue's own settings.
 extension Auditor {
     /// Findings about messages that are lost in a restart, or when the queue is deleted.
-    func lifetime(of queue: AuditedQueue) -> [Finding] {
+    func lifetimeFindings(for queue: AuditedQueue) -> [Finding] {
         guard queue.isDurable else { return [transientQueueFinding(for: queue)] }
         return [transientMessagesFinding(for: queue), autoDeleteFinding(for: queue), queueExpiryFinding(for: queue)]
             .compactMap { $0 }
@@ -50,7 +50,7 @@ extension Auditor {
             .queueExpiry, .note, queue,
             loss: "After \(expires.asDuration) without a consumer the queue is deleted; its messages are not "
                 + "dead-lettered.",
-            remedy: "Remove \(queue.declares("expires") ? "x-expires" : "expires from its policy"), unless the "
+            remedy: "Remove \(queue.hasArgument("expires") ? "x-expires" : "expires from its policy"), unless the "
                 + "queue is meant to be temporary.")
     }
 
@@ -63,7 +63,7 @@ extension Auditor {
 
     /// Findings about messages that are dropped at a limit because the queue has no dead-letter exchange. `sources` are
     /// the queues that dead-letter into it.
-    func limits(of queue: AuditedQueue, deadLettersFrom sources: [AuditedQueue]) -> [Finding] {
+    func limitFindings(for queue: AuditedQueue, deadLettersFrom sources: [AuditedQueue]) -> [Finding] {
         guard queue.deadLetterExchange == nil, !queue.isTemporary, !collectsLog(queue) else { return [] }
         return [
             dropHeadFinding(for: queue, holdsDeadLetters: !sources.isEmpty), messageExpiryFinding(for: queue),
@@ -75,10 +75,10 @@ extension Auditor {
         guard queue.dropsHead else { return nil }
         let limits = [queue.maxLength?.counting("message"), queue.maxBytes?.counting("byte")].compactMap { $0 }
         // In a classic queue the argument wins, so no policy can change its overflow behaviour.
-        let hasFixedOverflow = queue.kind == .classic && queue.declares("overflow")
+        let hasFixedOverflow = queue.kind == .classic && queue.hasArgument("overflow")
         let changes =
             hasFixedOverflow || deadLetterConflict(of: queue) != nil
-            ? addingDeadLetters(to: queue) : setting(["overflow": "reject-publish"], of: queue)
+            ? addingDeadLetters(to: queue) : addingPolicySettings(["overflow": "reject-publish"], to: queue)
         // Dropping by default surprises people, but an explicit `drop-head` is intended, so it is only a note.
         let severity: Severity = queue.overflow == "drop-head" ? .note : .warning
         return finding(
@@ -109,12 +109,12 @@ extension Auditor {
 
     /// Whether a queue has priorities. Since RabbitMQ 4.3, every quorum queue does.
     private func hasPriorities(_ queue: AuditedQueue) -> Bool {
-        guard queue.kind == .quorum else { return queue.declares("max-priority") }
-        return survey.broker.product == .rabbitMQ && survey.broker.isAtLeast(4, 3)
+        guard queue.kind == .quorum else { return queue.hasArgument("max-priority") }
+        return snapshot.broker.product == .rabbitMQ && snapshot.broker.isAtLeast(4, 3)
     }
 
     /// A finding if messages expire before their delayed retry is due.
-    func retries(of queue: AuditedQueue) -> [Finding] {
+    func retryFindings(for queue: AuditedQueue) -> [Finding] {
         guard let delay = queue.minRetryDelay, let ttl = queue.messageTTL, ttl <= delay else { return [] }
         return [
             finding(
@@ -127,7 +127,7 @@ extension Auditor {
 
     private func deliveryLimitFinding(for queue: AuditedQueue, deadLettersFrom sources: [AuditedQueue]) -> Finding? {
         guard let limit = queue.deliveryLimit else { return nil }
-        let isDefault = !queue.has("delivery-limit")
+        let isDefault = !queue.hasSetting("delivery-limit")
         let fate =
             "is dropped when its delivery has failed more than \(limit.counting("time"))"
             + (isDefault ? ", RabbitMQ 4's default." : ".")
@@ -139,20 +139,20 @@ extension Auditor {
         }
         let overLimitLoss = lossOnArrival(from: sources, overLimit: limit)
         // This is itself a dead-letter queue, so suggest lifting its limit rather than adding yet another such queue.
-        let canLift = survey.broker.product == .warren || survey.broker.isRabbitMQ4
+        let canLift = snapshot.broker.product == .warren || snapshot.broker.isRabbitMQ4
         return finding(
             .deliveryLimit, isDefault && overLimitLoss == nil ? .note : .warning, queue,
             loss: overLimitLoss ?? "A dead letter \(fate)",
             remedy: canLift
                 ? "Set its delivery limit to \(liftedDeliveryLimit) (unlimited)." : "Remove its delivery limit.",
-            changes: canLift && !queue.declares("delivery-limit")
-                ? setting(["delivery-limit": .integer(liftedDeliveryLimit)], of: queue) : [])
+            changes: canLift && !queue.hasArgument("delivery-limit")
+                ? addingPolicySettings(["delivery-limit": .integer(liftedDeliveryLimit)], to: queue) : [])
     }
 
     /// Describes the loss if dead letters from one of the `sources` arrive already over the delivery limit.
     private func lossOnArrival(from sources: [AuditedQueue], overLimit limit: Int) -> String? {
         // Since RabbitMQ 4.3, a dead letter keeps its delivery count (findings/dead-letter-arrives-over-limit.sh).
-        let keepsCount = survey.broker.product == .rabbitMQ && survey.broker.isAtLeast(4, 3)
+        let keepsCount = snapshot.broker.product == .rabbitMQ && snapshot.broker.isAtLeast(4, 3)
         let sourceOverLimit = sources.first { keepsCount && ($0.deliveryLimit ?? -1) >= limit }
         return sourceOverLimit.map {
             "A message that has exceeded the delivery limit of \($0.name) is already over this queue's limit of \(limit). "
@@ -168,11 +168,11 @@ extension Auditor {
     /// For a queue without a dead-letter exchange: why a policy that matches it and sets one does not apply.
     func deadLetterConflict(of queue: AuditedQueue) -> String? {
         guard let ignoredPolicy = deadLetterPolicy(of: queue),
-            let completePolicy = survey.policies.first(where: { $0.id == ignoredPolicy.id && !$0.isOperator })
+            let completePolicy = snapshot.policies.first(where: { $0.id == ignoredPolicy.id && !$0.isOperator })
         else { return nil }
         let opening = "The policy \(ignoredPolicy.name) sets a dead-letter exchange, but"
         let unsupportedSettings = completePolicy.settings(
-            lackedBy: QueueType(rawValue: queue.kind.rawValue), in: PolicyTable(survey.broker))
+            lackedBy: QueueType(rawValue: queue.kind.rawValue), in: PolicyTable(snapshot.broker))
         if !unsupportedSettings.isEmpty {
             return
                 "\(opening) a policy with \(unsupportedSettings.joined(separator: ", ")) does not apply to a \(queue.kind.rawValue) queue. Give the queue a policy without that."
@@ -186,14 +186,16 @@ extension Auditor {
     /// names one, that exchange is used. Otherwise the queue gets its own dead-letter queue, through the default
     /// exchange.
     func addingDeadLetters(to queue: AuditedQueue) -> [FixStep] {
-        if let ignoredPolicy = deadLetterPolicy(of: queue) { return setting(ignoredPolicy.definition, of: queue) }
-        guard !queue.declares("dead-letter-routing-key") else { return [] }
+        if let ignoredPolicy = deadLetterPolicy(of: queue) {
+            return addingPolicySettings(ignoredPolicy.definition, to: queue)
+        }
+        guard !queue.hasArgument("dead-letter-routing-key") else { return [] }
         let target = QueueID(vhost: queue.id.vhost, name: queue.name + ".dead-letters")
         var settings: [String: JSONValue] = [
             "dead-letter-exchange": "", "dead-letter-routing-key": .string(target.name),
         ]
         settings.merge(atLeastOnce(for: queue) ?? [:]) { _, new in new }
-        let policySteps = setting(settings, of: queue)
+        let policySteps = addingPolicySettings(settings, to: queue)
         return policySteps.isEmpty ? [] : addingSafeQueue(target) + policySteps
     }
 
@@ -201,7 +203,7 @@ extension Auditor {
     /// queue now dead-letters its overflow, which the required `reject-publish` would stop.
     func atLeastOnce(for queue: AuditedQueue) -> [String: JSONValue]? {
         guard queue.kind == .quorum, !queue.dropsHead else { return nil }
-        let declaresOtherStrategy = !queue.wantsAtLeastOnce && queue.declares("dead-letter-strategy")
+        let declaresOtherStrategy = !queue.wantsAtLeastOnce && queue.hasArgument("dead-letter-strategy")
         if declaresOtherStrategy { return nil }
         return ["dead-letter-strategy": "at-least-once", "overflow": "reject-publish"]
     }

@@ -5,7 +5,7 @@ extension Auditor {
     /// The smallest group that survives the loss of one member.
     private static let safeMembers = 3
 
-    func replicas(of queue: AuditedQueue) -> [Finding] {
+    func replicaFindings(for queue: AuditedQueue) -> [Finding] {
         guard queue.isDurable else { return [] }
         let memberCount = queue.info.members?.count ?? 0
         let onlineCount = queue.info.online?.count
@@ -55,16 +55,16 @@ extension Auditor {
     /// The number of members that the broker reports or, for a file, that the queue's arguments ask for.
     private func memberCount(of queue: AuditedQueue) -> Int? {
         if let members = queue.info.members { return members.count }
-        guard !survey.isLive else { return nil }
+        guard !snapshot.isLive else { return nil }
         return ["x-quorum-initial-group-size", "x-initial-cluster-size"].lazy
             .compactMap { queue.info.arguments[$0]?.integerValue }.first
     }
 
     /// The steps that grow a quorum queue to a safe number of members; empty if too few nodes are running for that.
     private func addingMembers(to queue: AuditedQueue, memberCount: Int) -> [FixStep] {
-        guard queue.kind == .quorum, survey.broker.changesReplicas else { return [] }
+        guard queue.kind == .quorum, snapshot.broker.changesReplicas else { return [] }
         let members = queue.info.members ?? []
-        let candidateNodes = survey.nodes.filter { $0.running == true && !members.contains($0.name) }
+        let candidateNodes = snapshot.nodes.filter { $0.running == true && !members.contains($0.name) }
         let membersToAdd = max(0, Self.safeMembers - memberCount)
         guard candidateNodes.count >= membersToAdd else { return [] }
         return candidateNodes.prefix(membersToAdd).map { FixStep.addMember(queue.id, node: $0.name) }
@@ -72,7 +72,7 @@ extension Auditor {
 
     private func mirrorFindings(for queue: AuditedQueue) -> [Finding] {
         // A file may be imported into a release that has mirrors.
-        let mayMirror = survey.broker.mirrorsQueues || !survey.isLive
+        let mayMirror = snapshot.broker.mirrorsQueues || !snapshot.isLive
         let hasPolicy = queue.policy["ha-mode"] != nil && mayMirror
         var findings = [singleCopyFinding(for: queue)]
         if hasPolicy {
@@ -102,7 +102,7 @@ extension Auditor {
     private func promotesUnsynchronisedMirror(of queue: AuditedQueue) -> Bool {
         // By default RabbitMQ 3 promotes even an unsynchronised mirror ("Classic Queue Mirroring"), but Warren does
         // not.
-        let defaultPromotion = survey.broker.product == .warren ? "when-synced" : "always"
+        let defaultPromotion = snapshot.broker.product == .warren ? "when-synced" : "always"
         return (queue.policy["ha-promote-on-failure"]?.stringValue ?? defaultPromotion) == "always"
     }
 
@@ -115,7 +115,7 @@ extension Auditor {
                 "A restarted node comes back with an empty mirror: if the leader fails then, the older messages "
                 + "are lost.",
             remedy: "Set ha-sync-mode to automatic, or ha-promote-on-failure to when-synced.",
-            changes: setting(["ha-sync-mode": "automatic"], of: queue))
+            changes: addingPolicySettings(["ha-sync-mode": "automatic"], to: queue))
     }
 
     private func outOfSyncFinding(for queue: AuditedQueue) -> Finding? {
@@ -141,7 +141,7 @@ extension Auditor {
     }
 
     /// A finding if there are at least three quorum queues, and one node leads all of them.
-    var leaders: [Finding] {
+    var leaderFindings: [Finding] {
         let replicatedQueues = queues.filter { $0.kind == .quorum && $0.info.online?.count ?? 0 >= Self.safeMembers }
         guard replicatedQueues.count >= Self.safeMembers, let node = replicatedQueues[0].info.leader,
             replicatedQueues.allSatisfy({ $0.info.leader == node })
@@ -154,7 +154,7 @@ extension Auditor {
                 subject: Finding.Subject(kind: .node, id: ObjectID(vhost: "", name: node)),
                 loss: "If \(node) fails, all \(queueCount) pause at once; unconfirmed messages may be lost.",
                 remedy: "Spread the leaders (rabbitmq-queues rebalance quorum).",
-                changes: survey.broker.spreadsLeaders ? [.spreadLeaders] : [])
+                changes: snapshot.broker.spreadsLeaders ? [.spreadLeaders] : [])
         ]
     }
 }

@@ -3,7 +3,7 @@ import WarrenTopology
 
 /// Applies all rules to a snapshot of a broker. Each group of rules is an extension in a file of its own.
 struct Auditor {
-    let survey: BrokerSnapshot
+    let snapshot: BrokerSnapshot
     let policies: PolicyIndex
     /// The policies that set a dead-letter exchange, reduced to their dead-letter keys so that no other key can stop
     /// them from matching a queue. Used to find a policy that was meant for a queue but is not in effect.
@@ -16,31 +16,33 @@ struct Auditor {
     private let unaudited: Set<QueueID>
     let consumers: [QueueID: [ConsumerInfo]]
     /// The channels whose consumers share one prefetch.
-    let limitedChannels: Set<String>
+    let channelsWithGlobalPrefetch: Set<String>
     /// The vhosts that have an exchange of the delayed-message plugin.
-    let delayingVhosts: Set<String>
+    let vhostsWithDelayedExchange: Set<String>
     /// The names of the nodes. If the user may not list them, these are the nodes that the queues mention.
     let nodes: [String]
 
-    init(_ survey: BrokerSnapshot) {
-        self.survey = survey
-        let policies = PolicyIndex(survey.policies, on: survey.broker)
+    init(_ snapshot: BrokerSnapshot) {
+        self.snapshot = snapshot
+        let policies = PolicyIndex(snapshot.policies, on: snapshot.broker)
         self.policies = policies
-        deadLetterPolicies = PolicyIndex(survey.policies.compactMap(Self.reducedToDeadLetterKeys), on: survey.broker)
-        if survey.isLive { Self.findCostlyPatterns(in: policies, byMatching: survey) }
+        deadLetterPolicies = PolicyIndex(
+            snapshot.policies.compactMap(Self.reducedToDeadLetterKeys), on: snapshot.broker)
+        if snapshot.isLive { Self.findCostlyPatterns(in: policies, byMatching: snapshot) }
 
         routing = RoutingTable(
-            queues: survey.queues.map(\.id), exchanges: survey.exchanges, bindings: survey.bindings, policies: policies)
-        queues = survey.queues.compactMap { AuditedQueue($0, policies, on: survey.broker) }
+            queues: snapshot.queues.map(\.id), exchanges: snapshot.exchanges, bindings: snapshot.bindings,
+            policies: policies)
+        queues = snapshot.queues.compactMap { AuditedQueue($0, policies, on: snapshot.broker) }
         queuesByID = Dictionary(queues.map { ($0.id, $0) }) { _, last in last }
-        unaudited = Set(survey.queues.map(\.id)).subtracting(queuesByID.keys)
-        consumers = Dictionary(grouping: survey.consumers ?? []) { $0.queue ?? QueueID(vhost: "", name: "") }
-        delayingVhosts = Set(survey.exchanges.filter { $0.type == "x-delayed-message" }.map(\.vhost))
-        limitedChannels = Set(survey.channels.filter { $0.globalPrefetchCount ?? 0 > 0 }.map(\.name))
-        let mentionedNodes = survey.queues.lazy.flatMap {
+        unaudited = Set(snapshot.queues.map(\.id)).subtracting(queuesByID.keys)
+        consumers = Dictionary(grouping: snapshot.consumers ?? []) { $0.queue ?? QueueID(vhost: "", name: "") }
+        vhostsWithDelayedExchange = Set(snapshot.exchanges.filter { $0.type == "x-delayed-message" }.map(\.vhost))
+        channelsWithGlobalPrefetch = Set(snapshot.channels.filter { $0.globalPrefetchCount ?? 0 > 0 }.map(\.name))
+        let mentionedNodes = snapshot.queues.lazy.flatMap {
             ($0.members ?? []) + ($0.mirrors ?? []) + [$0.node].compactMap { $0 }
         }
-        nodes = survey.nodes.isEmpty ? Set(mentionedNodes).sorted() : survey.nodes.map(\.name)
+        nodes = snapshot.nodes.isEmpty ? Set(mentionedNodes).sorted() : snapshot.nodes.map(\.name)
     }
 
     /// The policy with only its dead-letter keys; nil if it sets no dead-letter exchange.
@@ -54,10 +56,10 @@ struct Auditor {
     }
 
     /// Matches every object against the policies, so that the index records any pattern that exceeds the matching limit
-    /// in `leftOut`. The broker itself does not report such patterns.
-    private static func findCostlyPatterns(in policies: PolicyIndex, byMatching survey: BrokerSnapshot) {
-        for queue in survey.queues { _ = policies.choice(for: queue) }
-        for exchange in survey.exchanges { _ = policies.matching(exchange.id, .exchange) }
+    /// in `ignoredPolicies`. The broker itself does not report such patterns.
+    private static func findCostlyPatterns(in policies: PolicyIndex, byMatching snapshot: BrokerSnapshot) {
+        for queue in snapshot.queues { _ = policies.choice(for: queue) }
+        for exchange in snapshot.exchanges { _ = policies.matching(exchange.id, .exchange) }
     }
 
     /// All findings, in no special order.
@@ -66,13 +68,15 @@ struct Auditor {
         var findingsByQueue: [QueueID: [Finding]] = [:]
         for queue in queues {
             findingsByQueue[queue.id] =
-                lifetime(of: queue) + limits(of: queue, deadLettersFrom: sources[queue.id] ?? []) + retries(of: queue)
-                + replicas(of: queue)
+                lifetimeFindings(for: queue) + limitFindings(for: queue, deadLettersFrom: sources[queue.id] ?? [])
+                + retryFindings(for: queue)
+                + replicaFindings(for: queue)
         }
-        var allFindings = publishers + exchanges + leaders + forwarding
+        var allFindings = publisherFindings + exchangeFindings + leaderFindings + forwarderFindings
         for queue in queues {
             allFindings += findingsByQueue[queue.id] ?? []
-            allFindings += deadLetters(of: queue, routes: routes, findings: findingsByQueue) + consuming(of: queue)
+            allFindings +=
+                deadLetterFindings(for: queue, routes: routes, findings: findingsByQueue) + consumerFindings(for: queue)
         }
         return allFindings
     }
@@ -84,7 +88,7 @@ struct Auditor {
     ) -> Finding {
         let consumerCount = consumers[queue.id]?.count ?? 0
         let consumerStep = Path.Step(.end, consumerCount == 0 ? "no consumer" : consumerCount.counting("consumer"))
-        let end = survey.consumers == nil ? [] : [consumerStep]
+        let end = snapshot.consumers == nil ? [] : [consumerStep]
         let bindings = routing.bindingsToQueue[queue.id] ?? []
         var via = bindings.first?.routingKey ?? ""
         if bindings.count > 1 { via += "\(via.isEmpty ? "" : ", ")\((bindings.count - 1).counting("more binding"))" }
@@ -95,13 +99,13 @@ struct Auditor {
         return Finding(
             rule: rule, severity: severity, path: Path(steps + (behind ?? end)),
             subject: Finding.Subject(kind: .queue, id: queue.id), loss: loss, remedy: remedy,
-            changes: offered(changes()), queues: [queue.id])
+            changes: fixIfOfferable(changes()), queues: [queue.id])
     }
 
     /// Returns the steps of a fix if it can be offered. The result is empty when a file is audited, and when the broker
     /// would refuse one of the steps, which would leave the fix incomplete.
-    func offered(_ changes: @autoclosure () -> [FixStep]) -> [FixStep] {
-        guard survey.isLive else { return [] }
+    func fixIfOfferable(_ changes: @autoclosure () -> [FixStep]) -> [FixStep] {
+        guard snapshot.isLive else { return [] }
         let changes = changes()
         return changes.allSatisfy(wouldBrokerAccept) ? changes : []
     }
@@ -111,7 +115,7 @@ struct Auditor {
         let maxNameBytes = 255
         return names.allSatisfy { name in
             let fitsAMQP = name.utf8.count <= maxNameBytes && name.amqpProblem == nil
-            let fitsURL = survey.broker.isEmbedded || name.urlProblem == nil
+            let fitsURL = snapshot.broker.isEmbedded || name.urlProblem == nil
             return fitsAMQP && fitsURL
         }
     }
@@ -144,24 +148,25 @@ struct Auditor {
     }
 
     /// The step that adds policy settings to one queue; empty if the broker does not support policies.
-    func setting(_ settings: [String: JSONValue], of queue: AuditedQueue) -> [FixStep] {
-        guard survey.broker.hasPolicies else { return [] }
+    func addingPolicySettings(_ settings: [String: JSONValue], to queue: AuditedQueue) -> [FixStep] {
+        guard snapshot.broker.hasPolicies else { return [] }
         return [policies.adding(settings, to: queue.id, among: "queues", whosePolicyIs: queue.info.policy)]
     }
 
     /// The delivery limit that means "no limit": -1 if every node is known to understand that, or else a very high one.
     var liftedDeliveryLimit: Int {
-        let runsOnlyVersion4 = !survey.nodes.isEmpty && survey.nodes.allSatisfy { $0.version?.hasPrefix("4.") == true }
-        return survey.broker.product == .warren || runsOnlyVersion4 ? -1 : QueueBehaviour.unreachableDeliveryLimit
+        let runsOnlyVersion4 =
+            !snapshot.nodes.isEmpty && snapshot.nodes.allSatisfy { $0.version?.hasPrefix("4.") == true }
+        return snapshot.broker.product == .warren || runsOnlyVersion4 ? -1 : QueueBehaviour.unreachableDeliveryLimit
     }
 
     /// The steps that declare a queue for messages that would otherwise be lost, as safely as this broker allows. Empty
     /// if the queue exists.
     func addingSafeQueue(_ id: QueueID) -> [FixStep] {
         guard queuesByID[id] == nil else { return [] }
-        let isQuorum = survey.broker.queueTypes.contains(.quorum)
+        let isQuorum = snapshot.broker.queueTypes.contains(.quorum)
         var arguments: [String: JSONValue] = isQuorum ? ["x-queue-type": "quorum"] : [:]
-        if survey.broker.product == .rabbitMQ, isQuorum {
+        if snapshot.broker.product == .rabbitMQ, isQuorum {
             arguments["x-delivery-limit"] = .integer(liftedDeliveryLimit)
         }
         let declaration = FixStep.declareQueue(id, arguments: arguments)
@@ -186,7 +191,7 @@ struct Auditor {
 
     /// Up to `maxRouteQueues` queues that a message with this key (or with any key, if nil) may reach. Returns nil if
     /// the route cannot be determined, so that the audit does not report a path as broken when it may work.
-    func queues(from exchange: ObjectID, key: String?) -> [String]? {
+    func reachableQueues(from exchange: ObjectID, key: String?) -> [String]? {
         let route = routing.route(from: exchange, keys: key.map { [Array($0.utf8)] }, limit: Self.maxRouteQueues)
         return route.isComplete ? route.queues.map(\.wrappedValue) : nil
     }

@@ -34,14 +34,14 @@ package struct Release: Hashable, Comparable, Sendable, CustomStringConvertible 
         /// The rules that it introduces.
         var rules: [UpgradeRule] = []
         /// Instructions for manual checks, for changes whose impact cannot be seen through the management API.
-        var unseen: [String] = []
+        var manualChecks: [String] = []
     }
 
     /// The requirements of each release, oldest first. The upgrade paths are from
     /// https://www.rabbitmq.com/docs/upgrade#rabbitmq-version-upgradability. The flags are those with `stability =>
     /// required` in the source of 3.11.18, 3.12.14, 4.0.5 and 4.3.5, or listed as required in
-    /// https://www.rabbitmq.com/docs/feature-flags. ``Demands/unseen`` is from the release notes, and each rule names
-    /// its own source.
+    /// https://www.rabbitmq.com/docs/feature-flags. ``Demands/manualChecks`` is from the release notes, and each rule
+    /// names its own source.
     static let table = [
         Demands(
             release: Release(3, 11), oldestSource: Release(3, 10),
@@ -65,7 +65,7 @@ package struct Release: Hashable, Comparable, Sendable, CustomStringConvertible 
                 "restart_streams",
                 "stream_filtering", "stream_sac_coordinator_unblock_group", "stream_update_config_command",
             ], rules: [.experimentalKhepri, .mirroredQueue, .mirroringPolicy, .deliveryLimit],
-            unseen: [
+            manualChecks: [
                 "Remove classic_queue.default_version = 1 and cluster_formation.randomized_startup_delay_range from rabbitmq.conf.",
                 "Set max_message_size if any message is larger than 16 MiB, the new default.",
                 "Check applications that republish messages and count retries in x-death: the broker no longer continues that count.",
@@ -73,7 +73,7 @@ package struct Release: Hashable, Comparable, Sendable, CustomStringConvertible 
         Demands(release: Release(4, 1), oldestSource: Release(3, 13), rules: [.smallFrameMax]),
         Demands(
             release: Release(4, 2), oldestSource: Release(3, 13),
-            unseen: [
+            manualChecks: [
                 "Check that AMQP 1.0 clients mark their messages as durable; without a header they are now transient."
             ]),
         Demands(
@@ -83,7 +83,7 @@ package struct Release: Hashable, Comparable, Sendable, CustomStringConvertible 
                 "rabbitmq_4.0.0",
                 "rabbitmq_4.1.0", "rabbitmq_4.2.0",
             ], rules: [.transientQueue, .globalQoS, .masterLocator, .queueVersion, .topicWildcards, .ramNode],
-            unseen: [
+            manualChecks: [
                 "Check that AMQP 1.0 clients use the addresses /queues/NAME and /exchanges/NAME/KEY; the old ones are refused."
             ]),
     ]

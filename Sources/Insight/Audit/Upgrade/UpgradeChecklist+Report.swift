@@ -12,7 +12,7 @@ extension UpgradeChecklist {
     package var text: [String] {
         var lines = ["Upgrade checklist for \(source): \(title)"] + (path.map { [$0] } ?? [])
         for (number, rule) in rules.enumerated() {
-            let words = rule.words
+            let words = rule.explanation
             lines += [
                 "", "\(number + 1). \(rule.impact.rawValue.capitalizedFirst): \(rule.rawValue)", "   \(words.effect)",
                 "   \(words.remedy)",
@@ -21,7 +21,7 @@ extension UpgradeChecklist {
             lines.append("   See \(words.source)")
         }
         if !gaps.isEmpty { lines += ["", "Not checked"] + gaps.map { "   - \($0)" } }
-        if !unseen.isEmpty { lines += ["", "What Warren cannot see"] + unseen.map { "   - \($0)" } }
+        if !manualChecks.isEmpty { lines += ["", "What Warren cannot see"] + manualChecks.map { "   - \($0)" } }
         return lines + ["", verdict.capitalizedFirst + "."]
     }
 
@@ -38,7 +38,7 @@ extension UpgradeChecklist {
             "source": .string(source), "product": .string(product), "from": .string(from.description),
             "steps": .array(steps.map { .string($0.description) }), "verdict": .string(verdict),
             "items": .array(items.map { $0.json(at: source) }), "gaps": .array(gaps.map(JSONValue.string)),
-            "unseen": .array(unseen.map(JSONValue.string)),
+            "unseen": .array(manualChecks.map(JSONValue.string)),
         ]
     }
 
@@ -102,8 +102,8 @@ extension UpgradeChecklist.Item {
         return [
             "rule": .string(rule.rawValue), "impact": .string(rule.impact.rawValue), "kind": .string(kind.rawValue),
             "vhost": .string(id.vhost), "name": .string(id.name), "detail": .string(detail), "clients": .array(clients),
-            "effect": .string(rule.words.effect), "remedy": .string(remedy),
-            "source": .string(rule.words.source),
+            "effect": .string(rule.explanation.effect), "remedy": .string(remedy),
+            "source": .string(rule.explanation.source),
             "command": text(command(at: address)), "side_effects": .array(sideEffects.map(JSONValue.string)),
         ]
     }

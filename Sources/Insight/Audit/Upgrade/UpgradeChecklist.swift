@@ -29,7 +29,7 @@ package struct UpgradeChecklist: Sendable {
         package var isFixDestructive = false
 
         /// What to do next, in whole sentences.
-        package var remedy: String { ownRemedy ?? rule.words.remedy }
+        package var remedy: String { ownRemedy ?? rule.explanation.remedy }
     }
 
     /// A change that Warren can make.
@@ -53,7 +53,7 @@ package struct UpgradeChecklist: Sendable {
     /// What could not be read, in sentences. With a gap the upgrade is never called safe.
     package let gaps: [String]
     /// Instructions for checks that the user must make, because the management API does not show the answer.
-    package private(set) var unseen: [String] = []
+    package private(set) var manualChecks: [String] = []
     /// Whether the broker is Warren's own, whose users migrate to RabbitMQ instead of upgrading in place.
     let isMove: Bool
     /// False for a definitions file.
@@ -62,13 +62,14 @@ package struct UpgradeChecklist: Sendable {
     /// Checks a broker for the next step of its upgrade to `goal`.
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` if no supported path leads to the goal.
     package init(_ snapshot: UpgradeSnapshot, goal: Release) throws(EndpointError) {
-        let survey = snapshot.survey
-        source = survey.source
+        let brokerSnapshot = snapshot.brokerSnapshot
+        source = brokerSnapshot.source
         from = snapshot.release
-        gaps = survey.gaps
-        isMove = survey.broker.product == .warren
-        isLive = survey.isLive
-        product = isMove ? survey.broker.productTitle : "RabbitMQ " + snapshot.versions.joined(separator: " and ")
+        gaps = brokerSnapshot.gaps
+        isMove = brokerSnapshot.broker.product == .warren
+        isLive = brokerSnapshot.isLive
+        product =
+            isMove ? brokerSnapshot.broker.productTitle : "RabbitMQ " + snapshot.versions.joined(separator: " and ")
         steps = isMove ? [goal] : from.steps(to: goal)
         let reachesGoal = goal > from && steps.last == goal
         guard goal == from || reachesGoal else {
@@ -86,11 +87,11 @@ package struct UpgradeChecklist: Sendable {
         items = rules.flatMap { finder.items(of: $0).sorted { $0.id < $1.id } }
 
         guard let nextRelease = steps.first else { return }
-        unseen =
-            finder.unseen + demands.flatMap(\.unseen) + [
+        manualChecks =
+            finder.manualChecks + demands.flatMap(\.manualChecks) + [
                 "Check that RabbitMQ \(nextRelease) supports your Erlang version and your community plugins."
             ]
-        if survey.isLive { unseen.append("Check the clients that are not connected now.") }
+        if brokerSnapshot.isLive { manualChecks.append("Check the clients that are not connected now.") }
     }
 
     /// "RabbitMQ 3.13.7 → 4.2".

@@ -22,11 +22,11 @@ struct UpgradeFinder {
     /// steps away, because RabbitMQ 4.2 no longer reports them.
     private let deniesGlobalQoS: Bool
 
-    private var survey: BrokerSnapshot { snapshot.survey }
+    private var brokerSnapshot: BrokerSnapshot { snapshot.brokerSnapshot }
 
     init(_ snapshot: UpgradeSnapshot, rules: Set<UpgradeRule>, flags: Set<String>, goal: Release) {
         self.snapshot = snapshot
-        auditor = Auditor(snapshot.survey)
+        auditor = Auditor(snapshot.brokerSnapshot)
         self.rules = rules
         requiredFlags = flags
         deniesGlobalQoS = Release.table.contains {
@@ -35,11 +35,12 @@ struct UpgradeFinder {
     }
 
     /// Instructions for manual checks of what the broker's current release does not report.
-    var unseen: [String] {
-        guard deniesGlobalQoS, !survey.channels.isEmpty, survey.channels.allSatisfy({ $0.globalPrefetchCount == nil })
+    var manualChecks: [String] {
+        guard deniesGlobalQoS, !brokerSnapshot.channels.isEmpty,
+            brokerSnapshot.channels.allSatisfy({ $0.globalPrefetchCount == nil })
         else { return [] }
         return [
-            "Search the broker's log for global_qos: \(survey.broker.productTitle) does not report which clients use global QoS."
+            "Search the broker's log for global_qos: \(brokerSnapshot.broker.productTitle) does not report which clients use global QoS."
         ]
     }
 
@@ -49,7 +50,7 @@ struct UpgradeFinder {
         case .globalQoS: return globalQoS
         case .mirroringPolicy, .mirroringKeys:
             // Both rules are about the same policies, but a single node still starts with them.
-            let isSingleNode = auditor.nodes.count == 1 && survey.broker.product == .rabbitMQ
+            let isSingleNode = auditor.nodes.count == 1 && brokerSnapshot.broker.product == .rabbitMQ
             let applicableRule: UpgradeRule = isSingleNode ? .mirroringKeys : .mirroringPolicy
             guard rules.contains(.mirroringPolicy), rule == applicableRule else { return [] }
             return mirroringPolicies(as: rule)
@@ -63,7 +64,7 @@ struct UpgradeFinder {
         case .smallFrameMax: return smallFrameMaxItems
         case .masterLocator:
             return queues(rule) { $0.arguments["x-queue-master-locator"] != nil }
-                + survey.policies.filter { $0.definition["queue-master-locator"] != nil }.map { item(rule, $0) }
+                + brokerSnapshot.policies.filter { $0.definition["queue-master-locator"] != nil }.map { item(rule, $0) }
         case .queueVersion: return queues(rule) { $0.arguments["x-queue-version"] == 1 }
         case .topicWildcards: return topicWildcardItems
         case .transientQueue: return queues(rule) { $0.durable == false && $0.exclusive != true }
@@ -110,7 +111,7 @@ struct UpgradeFinder {
                 item.detail = "it cannot be converted: \(obstacle)"
                 item.ownRemedy =
                     "If its messages must survive the loss of a node, move its clients to a new quorum queue."
-            } else if survey.isLive {
+            } else if brokerSnapshot.isLive {
                 item.fix = .convert
             }
             return item
@@ -119,7 +120,7 @@ struct UpgradeFinder {
 
     /// The nodes, if the broker is RabbitMQ. Warren's nodes are left out, because they also report the type "ram" when
     /// they have no data directory.
-    private var nodes: [NodeInfo] { survey.broker.product == .rabbitMQ ? survey.nodes : [] }
+    private var nodes: [NodeInfo] { brokerSnapshot.broker.product == .rabbitMQ ? brokerSnapshot.nodes : [] }
 
     /// The items for feature flags that are not enabled. Experimental flags are left out, because a later release may
     /// be unable to upgrade from them. While the nodes run different releases, no fix is offered, because the broker
@@ -140,7 +141,7 @@ struct UpgradeFinder {
         let consumersOfMirroredQueues =
             rules.contains(.mirroredQueue) ? mirroredQueues.flatMap { auditor.consumers[$0.id] ?? [] } : []
         let channelsOfMirroredQueues = Set(consumersOfMirroredQueues.compactMap(\.channelDetails?.name))
-        let channels = survey.channels.filter { channel in
+        let channels = brokerSnapshot.channels.filter { channel in
             guard (channel.globalPrefetchCount ?? 0) > 0 else { return false }
             return deniesGlobalQoS || channelsOfMirroredQueues.contains(channel.name)
         }
@@ -170,13 +171,13 @@ struct UpgradeFinder {
     /// The items for queues whose conversion has not finished, as its remaining temporary queue shows. A conversion
     /// that is still running needs no fix.
     private var unfinishedConversions: [Item] {
-        survey.queues.filter { ConversionNames.isTemporary($0.id) }.map { temporary in
+        brokerSnapshot.queues.filter { ConversionNames.isTemporary($0.id) }.map { temporary in
             let names = ConversionNames(temporary.id)
             var item = Item(rule: .unfinishedConversion, kind: .queue, id: names.queue)
-            if survey.queues.contains(where: { $0.id == names.lock }) {
+            if brokerSnapshot.queues.contains(where: { $0.id == names.lock }) {
                 item.detail = "it is being converted now"
                 item.ownRemedy = "Wait until its conversion has finished."
-            } else if survey.isLive {
+            } else if brokerSnapshot.isLive {
                 item.fix = .convert
             }
             return item
@@ -192,11 +193,11 @@ struct UpgradeFinder {
             first, _ in first
         }
         let causesByLeftOutPolicy = Dictionary(
-            (survey.leftOut + auditor.policies.leftOut).map { ($0.policy, $0.cause) }
+            (brokerSnapshot.ignoredPolicies + auditor.policies.ignoredPolicies).map { ($0.policy, $0.cause) }
         ) {
             first, _ in first
         }
-        return survey.policies.filter { $0.definition["ha-mode"] != nil }.map { policy in
+        return brokerSnapshot.policies.filter { $0.definition["ha-mode"] != nil }.map { policy in
             var item = item(rule, policy)
             var policyWithoutMirroring = policy
             policyWithoutMirroring.definition = policy.definition.withoutMirroring
@@ -211,7 +212,7 @@ struct UpgradeFinder {
                 item.ownRemedy = "Find and convert its queues before you remove the mirroring keys."
             } else {
                 item.detail = limitToClassicQueues(of: policyWithoutMirroring) ?? ""
-                item.fix = survey.isLive ? .replacePolicy(policyWithoutMirroring) : nil
+                item.fix = brokerSnapshot.isLive ? .replacePolicy(policyWithoutMirroring) : nil
             }
             return item
         }
@@ -235,14 +236,14 @@ struct UpgradeFinder {
     private func limitToClassicQueues(of policy: PolicyInfo) -> String? {
         let reasons =
             (policy.targets(.quorum) ? [] : ["apply-to \(policy.appliesTo)"])
-            + policy.settings(lackedBy: .quorum, in: PolicyTable(survey.broker))
+            + policy.settings(lackedBy: .quorum, in: PolicyTable(brokerSnapshot.broker))
         guard !policy.definition.isEmpty, !reasons.isEmpty else { return nil }
         return "it will still not apply to quorum queues, because of \(reasons.joined(separator: ", "))"
     }
 
     private var deliveryLimits: [Item] {
         let (routes, sources) = auditor.deadLetterGraph
-        return auditor.queues.filter { $0.kind == .quorum && !$0.has("delivery-limit") }.map { queue in
+        return auditor.queues.filter { $0.kind == .quorum && !$0.hasSetting("delivery-limit") }.map { queue in
             var item = Item(rule: .deliveryLimit, kind: .queue, id: queue.id)
             let changes: [FixStep]
             if let exchange = queue.deadLetterExchange {
@@ -256,7 +257,7 @@ struct UpgradeFinder {
                 item.detail = "has no dead-letter exchange, so such messages will be dropped"
                 item.ownRemedy = auditor.deadLetterConflict(of: queue)
                 // Do not give a queue that is itself a dead-letter queue yet another dead-letter queue.
-                changes = sources[queue.id] == nil ? auditor.offered(auditor.addingDeadLetters(to: queue)) : []
+                changes = sources[queue.id] == nil ? auditor.fixIfOfferable(auditor.addingDeadLetters(to: queue)) : []
             }
             item.fix = changes.isEmpty ? nil : .changes(changes)
             return item
@@ -266,7 +267,7 @@ struct UpgradeFinder {
     // MARK: Items
 
     private func queues(_ rule: UpgradeRule, where matches: (QueueInfo) -> Bool) -> [Item] {
-        survey.queues.filter(matches).map { item(rule, $0) }
+        brokerSnapshot.queues.filter(matches).map { item(rule, $0) }
     }
 
     /// Brokers do not record who declared a queue, so the item names its consumers instead.

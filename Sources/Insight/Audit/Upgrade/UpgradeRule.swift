@@ -47,7 +47,7 @@ package enum UpgradeRule: String, CaseIterable, Sendable {
     }
 
     /// What changes, what to do, and where that is documented.
-    package var words: (effect: String, remedy: String, source: String) {
+    package var explanation: (effect: String, remedy: String, source: String) {
         let docs = "https://www.rabbitmq.com/docs/"
         let notes = "https://github.com/rabbitmq/rabbitmq-server/releases/tag/"
         return switch self {

@@ -2,7 +2,7 @@ package import WarrenManagementModel
 
 /// Everything that an upgrade checklist knows of a broker.
 package struct UpgradeSnapshot: Sendable {
-    var survey: BrokerSnapshot
+    var brokerSnapshot: BrokerSnapshot
     var connections: [ConnectionInfo] = []
     var flags: [FeatureFlag] = []
     /// The release of the oldest node.
@@ -12,12 +12,12 @@ package struct UpgradeSnapshot: Sendable {
 
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` unless the broker is a Warren, or a RabbitMQ that reports its
     ///   version.
-    package init(_ survey: BrokerSnapshot) throws(EndpointError) {
-        let broker = survey.broker
-        self.survey = survey
-        versions = Self.oldestFirst(Set(survey.nodes.compactMap(\.version) + [broker.version]))
+    package init(_ brokerSnapshot: BrokerSnapshot) throws(EndpointError) {
+        let broker = brokerSnapshot.broker
+        self.brokerSnapshot = brokerSnapshot
+        versions = Self.oldestFirst(Set(brokerSnapshot.nodes.compactMap(\.version) + [broker.version]))
         if let reason = broker.obstacleToUpgradeChecklist { throw .notBegun("the checklist", reason: reason) }
-        if survey.isVersionAssumed {
+        if brokerSnapshot.isVersionAssumed {
             throw .notBegun(
                 "the checklist",
                 reason: #"the file does not name its release; add a field such as "rabbit_version": "3.13.7""#)
@@ -35,9 +35,11 @@ package struct UpgradeSnapshot: Sendable {
     }
 
     private mutating func addGapsForUncheckedParts() {
-        if !survey.isLive { survey.gaps.append("Feature flags and clients were not checked: a file has none.") }
-        for node in survey.nodes where node.running == false {
-            survey.gaps.append(
+        if !brokerSnapshot.isLive {
+            brokerSnapshot.gaps.append("Feature flags and clients were not checked: a file has none.")
+        }
+        for node in brokerSnapshot.nodes where node.running == false {
+            brokerSnapshot.gaps.append(
                 "The release of \(node.name) is not known, because it is not running. Start it before an upgrade.")
         }
     }
@@ -47,14 +49,15 @@ package struct UpgradeSnapshot: Sendable {
     package static func read(_ endpoint: any Inspecting) async throws(EndpointError) -> UpgradeSnapshot {
         var snapshot = try UpgradeSnapshot(try await BrokerSnapshot.read(endpoint))
         snapshot.connections =
-            try await snapshot.survey.optional("Connections") { () throws(EndpointError) in
+            try await snapshot.brokerSnapshot.optional("Connections") { () throws(EndpointError) in
                 try await endpoint.everyConnection(vhost: nil)
             } ?? []
-        guard snapshot.survey.broker.product == .rabbitMQ, let broker = endpoint as? any FeatureInspecting else {
+        guard snapshot.brokerSnapshot.broker.product == .rabbitMQ, let broker = endpoint as? any FeatureInspecting
+        else {
             return snapshot
         }
         snapshot.flags =
-            try await snapshot.survey.optional("Feature flags") { () throws(EndpointError) in
+            try await snapshot.brokerSnapshot.optional("Feature flags") { () throws(EndpointError) in
                 try await broker.featureFlags()
             } ?? []
         return snapshot
@@ -64,7 +67,7 @@ package struct UpgradeSnapshot: Sendable {
     package var goals: [Release] {
         let laterReleases = Array(Release.targets.filter { $0 > release }.reversed())
         guard !laterReleases.isEmpty else { return [release] }
-        guard survey.broker.product == .rabbitMQ, let newestRunning = versions.last.flatMap(Release.init),
+        guard brokerSnapshot.broker.product == .rabbitMQ, let newestRunning = versions.last.flatMap(Release.init),
             laterReleases.contains(newestRunning)
         else { return laterReleases }
         return [newestRunning] + laterReleases.filter { $0 != newestRunning }

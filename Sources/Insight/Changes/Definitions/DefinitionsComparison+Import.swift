@@ -67,7 +67,7 @@ extension DefinitionsComparison {
         for item in sentItems {
             guard case .setting(.vhost(let source)) = item.content else { continue }
             var vhost = VhostMetadata(name: source.name)
-            if case .setting(.vhost(let storedVhost))? = present[Definition.ID(.vhost, source.name)]?.content {
+            if case .setting(.vhost(let storedVhost))? = brokerItems[Definition.ID(.vhost, source.name)]?.content {
                 vhost = storedVhost
             }
             vhost = vhosts[source.name.exact] ?? vhost

@@ -17,7 +17,7 @@ extension DefinitionsComparison {
     }
 
     /// What an import sends, for the action log: a count for each kind.
-    package var logged: [String: JSONValue] {
+    package var sentCountsByKind: [String: JSONValue] {
         Dictionary(grouping: differences.filter(\.isSent), by: \.item.id.kind.noun).mapValues { .integer($0.count) }
     }
 
@@ -25,7 +25,8 @@ extension DefinitionsComparison {
     package func send(to endpoint: any Inspecting, log: ActionLog) async throws {
         let target = ObjectID(vhost: request.vhost ?? "", name: request.source.name)
         let record = ActionRecord(
-            action: "import", kind: "definitions", target: target, settings: logged, endpoint: endpoint.address,
+            action: "import", kind: "definitions", target: target, settings: sentCountsByKind,
+            endpoint: endpoint.address,
             time: Date())
         try await log.record(record, result: { .accepted }) { try await send(to: endpoint) }
     }

@@ -32,7 +32,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
     package let request: Request
     package let broker: EndpointCapabilities
     /// The items of the broker.
-    package let present: [Definition.ID: Definition]
+    package let brokerItems: [Definition.ID: Definition]
     /// The differences, sorted by verdict, kind, vhost and name.
     package private(set) var differences: [Difference] = []
     /// The number of items that are the same on both sides.
@@ -47,10 +47,10 @@ package struct DefinitionsComparison: Hashable, Sendable {
         try Self.checkVhostsAreKnown(in: request)
         self.request = request
         self.broker = broker
-        present = here.definitions.items()
+        brokerItems = here.definitions.items()
         unexportedUsers = (here.unexportedUsers + request.source.unexportedUsers).distinctNames
         let sourceItems = source.items(in: source.areOfOneVhost ? request.vhost : nil)
-        let comparableBrokerIDs = present.keys.filter { source.has($0.kind) }
+        let comparableBrokerIDs = brokerItems.keys.filter { source.has($0.kind) }
         let allIDs = Set(sourceItems.keys).union(comparableBrokerIDs)
         let ids = allIDs.filter { request.vhost == nil || $0.vhost.exact == request.vhost.exact }.sorted()
         if let vhost = request.vhost, ids.allSatisfy({ sourceItems[$0] == nil }) {
@@ -78,9 +78,9 @@ package struct DefinitionsComparison: Hashable, Sendable {
         // In the order of the IDs, each item comes after those that it depends on.
         var sentItems: [Definition.ID: Definition] = [:]
         for id in ids {
-            let user = (sourceItems[id] ?? present[id])?.user
+            let user = (sourceItems[id] ?? brokerItems[id])?.user
             if let user, unexportedUsers.contains(name: user) { continue }
-            var old = present[id]
+            var old = brokerItems[id]
             var new = sourceItems[id]
             adjust(&old, &new, sentItems)
             guard var difference = Difference(here: old, source: new) else {
@@ -128,7 +128,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
     /// The default queue type that a vhost has once the `sent` items are imported.
     private func defaultQueueType(in vhost: String?, _ sent: [Definition.ID: Definition]) -> String {
         let setting = Definition.ID(.vhostSetting, vhost, Definition.defaultQueueType)
-        return (sent[setting] ?? present[setting])?.fields["value"]?.stringValue ?? "classic"
+        return (sent[setting] ?? brokerItems[setting])?.fields["value"]?.stringValue ?? "classic"
     }
 
     /// Sets `x-queue-type`, but omits "classic" where that is the default. RabbitMQ 4 adds that argument by itself,
@@ -155,7 +155,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
             return "the management API cannot address this name"
         }
         if let reason = missingSupport(for: item) { return "\(broker.productTitle) \(reason)" }
-        let missingID = prerequisites(of: item).first { present[$0] == nil && sentItems[$0] == nil }
+        let missingID = prerequisites(of: item).first { brokerItems[$0] == nil && sentItems[$0] == nil }
         return missingID.map {
             "\($0.kind.noun) \($0.names.first ?? $0.vhost) would be missing"
         }
@@ -189,7 +189,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
             if !broker.hasDefaultQueueType { return "does not support a default queue type" }
             return broker.queueTypes.contains(QueueType(rawValue: value)) ? nil : "does not support \(value) queues"
         case .vhostSetting where name == Definition.description || name == Definition.tags:
-            let exists = present[Definition.ID(.vhost, item.id.vhost)] != nil
+            let exists = brokerItems[Definition.ID(.vhost, item.id.vhost)] != nil
             return exists && !broker.changesVhostDescriptions ? "cannot change this for an existing vhost" : nil
         case .policy where !broker.mirrorsQueues && broker.product == .rabbitMQ:
             return item.fields.keys.contains { $0.hasPrefix("ha-") }

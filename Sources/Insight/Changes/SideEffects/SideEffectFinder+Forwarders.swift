@@ -23,7 +23,7 @@ extension SideEffectFinder {
     private func backlog(of forwarder: Forwarder) throws(Part) -> Int? {
         guard let source = forwarder.source, source.isLocal else { return nil }
         let queues = try topology.queues(in: source.id.vhost).filter { forwarder.consumes($0.id) }
-        return queues.count == 1 ? try topology.figures(of: queues[0].id)?.messages : nil
+        return queues.count == 1 ? try topology.queueWithStatistics(queues[0].id)?.messages : nil
     }
 
     /// Records the effects of setting a parameter, or of clearing it if the value is null. Setting the current value

@@ -258,7 +258,7 @@ struct SideEffectFinder {
         var owner = consumers.compactMap(\.channelDetails?.connectionName).first
         if owner == nil { owner = try topology.owner(of: queue) }
         if owner == nil { warn(.unknownOwner, of: queue.name) }
-        if onSameNode.contains(where: { $0.name == owner }), let figures = try topology.figures(of: queue.id) {
+        if onSameNode.contains(where: { $0.name == owner }), let figures = try topology.queueWithStatistics(queue.id) {
             effects.exclusiveQueues.append(figures)
         }
     }
@@ -267,7 +267,7 @@ struct SideEffectFinder {
     /// `listedCount` is the number of consumers that the broker lists for it.
     private mutating func cancel(_ consumers: [ConsumerInfo], of listedCount: Int, on queue: QueueInfo) throws(Part) {
         let expires = QueueRules(queue).expires
-        guard queue.autoDelete == true || expires != nil, let figures = try topology.figures(of: queue.id),
+        guard queue.autoDelete == true || expires != nil, let figures = try topology.queueWithStatistics(queue.id),
             // Use the lower count, because RabbitMQ keeps listing a consumer for a while after it is gone.
             consumers.count >= min(listedCount, figures.consumers ?? .max)
         else { return }
@@ -282,7 +282,7 @@ struct SideEffectFinder {
     /// length limit only once they are requeued.
     private mutating func requeue(heldBy consumers: [ConsumerInfo], in id: QueueID) throws(Part) {
         guard let rules = try rules(of: id), rules.limitsLength, !rules.refusesWhenFull,
-            let queue = try topology.figures(of: id)
+            let queue = try topology.queueWithStatistics(id)
         else { return }
         // A queue gets its messages back before it is deleted, and dead-letters the excess. The exception is an
         // auto-delete queue on RabbitMQ, which is deleted first.
@@ -329,10 +329,10 @@ struct SideEffectFinder {
                 newlyLimitedQueues.append((queue.id, rules))
             }
         }
-        for (policy, _) in before.leftOut + after.leftOut { warn(.unknownPattern, of: policy.name) }
+        for (policy, _) in before.ignoredPolicies + after.ignoredPolicies { warn(.unknownPattern, of: policy.name) }
         for (id, rules) in newlyLimitedQueues {
             // Adding no messages records only what the new limit pushes out.
-            if let queue = try topology.figures(of: id) { try add(0, to: queue, rules, isExact: true) }
+            if let queue = try topology.queueWithStatistics(id) { try add(0, to: queue, rules, isExact: true) }
         }
     }
 
@@ -452,7 +452,7 @@ struct SideEffectFinder {
 
     private mutating func deliver(_ batch: Batch, to id: QueueID, isExact: Bool) throws(Part) {
         var refusedCount = 0
-        if let rules = try rules(of: id), rules.limitsLength, let queue = try topology.figures(of: id) {
+        if let rules = try rules(of: id), rules.limitsLength, let queue = try topology.queueWithStatistics(id) {
             if rules.refusesWhenFull {
                 let total = [ready[id] ?? queue.messagesReady ?? 0, batch.count].saturatedSum
                 refusedCount = min(batch.count, rules.excess(of: total, in: queue))

@@ -143,11 +143,11 @@ struct TopologyExcerpt: Sendable {
         guard let queue = queuesByVhost[id.vhost].map({ $0[id] }) ?? singleQueues[id] else { throw .settings(id) }
         // The statistics are the only source for a user who may not read policies.
         let lacksPolicyDefinition = queue?.policy != nil && queue?.effectivePolicyDefinition == nil
-        return lacksPolicyDefinition ? try figures(of: id) : queue
+        return lacksPolicyDefinition ? try queueWithStatistics(id) : queue
     }
 
     /// A queue with its statistics; nil if it does not exist.
-    func figures(of id: QueueID) throws(Part) -> QueueInfo? {
+    func queueWithStatistics(_ id: QueueID) throws(Part) -> QueueInfo? {
         if let queue = measuredQueues[id] { return queue }
         guard measuredVhosts.contains(id.vhost) else { throw .figures(id) }
         return nil

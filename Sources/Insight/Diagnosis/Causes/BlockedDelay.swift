@@ -16,7 +16,7 @@ struct BlockedDelay: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            guard let blockage = queue.waiting?.delayed else { return nil }
+            guard let blockage = queue.waitingSymptom?.delayed else { return nil }
             return Self(
                 ready: queue.latest.ready, blockedSeconds: blockage.seconds, usualSeconds: blockage.usualSeconds,
                 targets: queue.deadLetterTargets.map(\.id.name)

@@ -40,7 +40,7 @@ struct ByteUse: Sendable {
     /// The bytes in all queues together, if they are known to be too few for a purge to help; otherwise nil.
     let queueBytes: Double?
     let hasQuorumQueues: Bool
-    private let raising: Remedy
+    private let limitRemedy: Remedy
 
     /// - Parameter grown: By how many bytes the use has grown.
     init(_ resource: Resource, on node: String, grown: Int, _ facts: Facts) {
@@ -69,7 +69,7 @@ struct ByteUse: Sendable {
         let knowsAllQueues = Self.knowsAllQueues(facts)
         queueBytes = knowsAllQueues && bytesInQueues < Self.negligibleShare * bytesToExplain ? bytesInQueues : nil
         hasQuorumQueues = queuesOnNode.contains { $0.record.type == .quorum }
-        raising = Self.raising(resource, facts)
+        limitRemedy = Self.limitRemedy(for: resource, facts)
     }
 
     private static func knowsAllQueues(_ facts: Facts) -> Bool {
@@ -199,7 +199,7 @@ struct ByteUse: Sendable {
     }
 
     /// The remedy of changing the limit, which buys time whatever the cause.
-    static func raising(_ resource: Resource, _ facts: Facts) -> Remedy {
+    static func limitRemedy(for resource: Resource, _ facts: Facts) -> Remedy {
         let command = resource == .memory ? "set_vm_memory_high_watermark" : "set_disk_free_limit"
         let how = facts.observed.broker?.isRabbitMQ == true ? " with rabbitmqctl \(command)" : ""
         return resource == .memory
@@ -210,7 +210,7 @@ struct ByteUse: Sendable {
     /// The remedies that lose no messages come first.
     var remedies: [Remedy] {
         let purge = queueBytes.map { Remedy("Queues hold only \(Figures.wholeBytes($0)), so purging will not help.") }
-        return [raising] + ownRemedies + [purge].compactMap { $0 }
+        return [limitRemedy] + ownRemedies + [purge].compactMap { $0 }
     }
 
     private var ownRemedies: [Remedy] {

@@ -14,7 +14,7 @@ struct DeadLettersKeptBack: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            guard let keptBackFor = queue.waiting?.keptBackFor else { return nil }
+            guard let keptBackFor = queue.waitingSymptom?.keptBackFor else { return nil }
             let fullTargets = queue.deadLetterTargets.filter { $0.rules.refusesWhenFull && $0.reachedLimit != nil }
             return Self(
                 count: queue.record.info?.messagesDeadLettered ?? 0, exchange: queue.rules.deadLetterExchange ?? "",

@@ -12,7 +12,7 @@ struct DeadLettersLost: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            guard let rejected = queue.disappearing?.rejected else { return nil }
+            guard let rejected = queue.disappearingSymptom?.rejected else { return nil }
             return Self(rejected: rejected).detection(
                 rejected.isDeliberate ? .info : .critical, queue.object,
                 with: rejected.fate.objects(in: queue.id.vhost),

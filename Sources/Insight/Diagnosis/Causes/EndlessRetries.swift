@@ -11,7 +11,7 @@ struct EndlessRetries: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            guard let retries = queue.repeating?.retries else { return nil }
+            guard let retries = queue.repeatingSymptom?.retries else { return nil }
             return Self(retries: retries).detection(
                 .warning, queue.object, with: retries.retryQueue.map { [$0] } ?? [], lasted: retries.seconds,
                 chart: (.ready, retries.waiting))

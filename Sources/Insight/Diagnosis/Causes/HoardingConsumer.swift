@@ -16,7 +16,7 @@ struct HoardingConsumer: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            guard let hoard = queue.waiting?.hoard else { return nil }
+            guard let hoard = queue.waitingSymptom?.hoard else { return nil }
             return Self(
                 client: hoard.client, held: hoard.held, acksPerSecond: hoard.acksPerSecond,
                 others: queue.consumers.count - 1, heldByOthers: queue.latest.unacked - hoard.held

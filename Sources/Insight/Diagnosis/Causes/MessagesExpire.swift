@@ -17,7 +17,7 @@ struct MessagesExpire: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            let expiry = queue.disappearing?.unread.flatMap { $0.isExpiry ? $0 : nil }
+            let expiry = queue.disappearingSymptom?.unread.flatMap { $0.isExpiry ? $0 : nil }
             let fate = queue.deadLetterFate
             // A delay queue without a route will lose all that it holds.
             let willLose = queue.role == .delay && fate.isBroken && queue.latest.ready > 0 && queue.reachedLimit == nil

@@ -30,7 +30,7 @@ struct MissedHeartbeats: ProblemRule {
     }
 
     init?(_ queue: QueueFacts) {
-        guard let standstill = queue.waiting?.standstill, let heartbeat = queue.record.lastConnection?.heartbeat,
+        guard let standstill = queue.waitingSymptom?.standstill, let heartbeat = queue.record.lastConnection?.heartbeat,
             heartbeat > 0,
             ConsumerTimeout(queue) == nil
         else { return nil }

@@ -27,7 +27,7 @@ struct NoConsumer: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            guard let standstill = queue.waiting?.standstill else { return nil }
+            guard let standstill = queue.waitingSymptom?.standstill else { return nil }
             guard hasNoReader(queue, facts) else { return nil }
             let secondsAlone =
                 queue.hasConsumers ? standstill.seconds : min(standstill.seconds, queue.withoutConsumersFor)

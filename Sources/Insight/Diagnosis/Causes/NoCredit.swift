@@ -14,7 +14,7 @@ struct NoCredit: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            guard let standstillSeconds = queue.waiting?.standstill?.seconds, queue.latest.unacked == 0,
+            guard let standstillSeconds = queue.waitingSymptom?.standstill?.seconds, queue.latest.unacked == 0,
                 let links = facts.consumingLinks[queue.id], links.allSatisfy({ $0.history.last?.credit == 0 })
             else { return nil }
             return Self(

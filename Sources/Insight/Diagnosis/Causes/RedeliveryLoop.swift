@@ -27,10 +27,10 @@ struct RedeliveryLoop: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            guard let loop = queue.repeating?.redeliveries, MissedHeartbeats(queue) == nil else { return nil }
+            guard let loop = queue.repeatingSymptom?.redeliveries, MissedHeartbeats(queue) == nil else { return nil }
             let clients = queue.consumers.compactMap(\.client)
             // More consumers have subscribed recently than the queue has now, so some must have left again.
-            let isCrashing = queue.record.arrivals.change(over: facts.periods.trend) > clients.count
+            let isCrashing = queue.record.newConsumerCounts.change(over: facts.periods.trend) > clients.count
             let cause = Self(
                 isCertain: loop.isLoop, redeliveriesPerSecond: loop.perSecond, acksPerSecond: loop.acksPerSecond,
                 period: loop.period,

@@ -28,7 +28,7 @@ struct SlowConsumers: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            guard let backlog = queue.waiting?.backlog else { return nil }
+            guard let backlog = queue.waitingSymptom?.backlog else { return nil }
             return Self(
                 ready: queue.latest.ready, recentGrowth: queue.growth, period: backlog.period,
                 growthPerSecond: max(0, queue.ready.rate(over: backlog.period)), outPerSecond: backlog.outPerSecond,
@@ -97,7 +97,7 @@ struct SlowConsumers: ProblemRule {
 extension QueueFacts {
     /// The number of lower-priority messages that have long been waiting without a delivery; nil if there are none.
     fileprivate var starved: Int? {
-        let lowPriorityCount = record.outranked
+        let lowPriorityCount = record.lowerPriorityCounts
         let waitedFor = min(lowPriorityCount.notFallenFor, lowPriorityCount.duration { $0 > 0 })
         let minWait = max(facts.lag, min(lowPriorityCount.span, facts.patience))
         return waitedFor >= minWait ? lowPriorityCount.last : nil

@@ -27,7 +27,7 @@ struct StuckConsumer: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            guard let holders = queue.waiting?.holders, let longestStall = holders.map(\.seconds).max(),
+            guard let holders = queue.waitingSymptom?.holders, let longestStall = holders.map(\.seconds).max(),
                 ConsumerTimeout(queue) == nil
             else { return nil }
             let firstHolder = holders[0]

@@ -19,7 +19,7 @@ struct UnackedGrowth: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            guard let surplus = queue.waiting?.unacked else { return nil }
+            guard let surplus = queue.waitingSymptom?.unacked else { return nil }
             let window = surplus.period
             let unacked = queue.history.map(\.unacked)
             let limits = queue.consumers.map(\.prefetch)

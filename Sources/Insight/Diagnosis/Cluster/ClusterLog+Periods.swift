@@ -18,9 +18,9 @@ extension ClusterLog {
         /// Whether it had already begun when its subject was first seen.
         package var isBeginUnknown: Bool { begin.kind == .observed && begin.notBefore == nil && state != .unknown }
         /// Its shortest possible length.
-        package var least: Double { max(0, until - from) }
+        package var minLength: Double { max(0, until - from) }
         /// Its longest possible length; nil if one of its ends was not seen.
-        package var most: Double? {
+        package var maxLength: Double? {
             guard let end, end.state != .unknown, !isBeginUnknown else { return nil }
             return end.at - begin.earliest
         }

@@ -249,7 +249,7 @@ package struct ClusterLog: Hashable, Sendable {
 
     /// Updates a frozen recording from a newer one: copies the time, the nodes and later events, and appends confirms
     /// until a queue's track is full. After that, only the time of the queue's next confirm is noted, in `recoveredAt`.
-    package mutating func follow(_ newer: ClusterLog) {
+    package mutating func catchUp(with newer: ClusterLog) {
         guard newer.now >= now else { return }
         now = newer.now
         wallClock = newer.wallClock

@@ -67,7 +67,7 @@ extension ClusterObserver {
 
     /// Records queues from a list or from individual requests. `from` is when the request was sent.
     package mutating func record(_ reports: [QueueLeadership], from: Double) {
-        guard from >= blindAt, !cluster.isDivided else { return }
+        guard from >= observationLostAt, !cluster.isDivided else { return }
         for report in reports {
             guard let index = queues.firstIndex(where: { $0.report.id == report.id }) else {
                 queues.append(WatchedQueue(report: report, reportedAt: from - Self.listAge...log.now))
@@ -96,7 +96,7 @@ extension ClusterObserver {
 
     /// Records what the members of a watched queue report about themselves. `from` is when the request was sent.
     package mutating func record(_ members: [ReplicaStatus], of id: QueueID, from: Double) {
-        guard let index = queues.firstIndex(where: { $0.report.id == id }), from >= blindAt,
+        guard let index = queues.firstIndex(where: { $0.report.id == id }), from >= observationLostAt,
             from >= queues[index].reportedAt.lowerBound
         else { return }
         // Skip reports from the minority side of a partition, which does not know the leader. Also wait until the
@@ -201,7 +201,7 @@ extension ClusterObserver {
     private func status(ofReplicated queue: WatchedQueue, on nodes: [ClusterNode]) -> Judgement {
         let report = queue.report
         let reportedAt = queue.reportedAt.lowerBound
-        guard queue.reportedAt.upperBound > blindAt, !nodes.contains(where: { $0.state == .minority }) else {
+        guard queue.reportedAt.upperBound > observationLostAt, !nodes.contains(where: { $0.state == .minority }) else {
             return Judgement(status: .unknown)
         }
         guard let leader = report.leader else {
@@ -213,7 +213,7 @@ extension ClusterObserver {
         guard let node = cluster[leader] else { return Judgement(status: .led(by: leader), seenAt: reportedAt) }
         // Only a leader that is away or degraded counts as lost, because a drained node hands its queues over.
         if node.isAway || node.state == .degraded {
-            return Judgement(status: wellAt[leader] == nil ? .unknown : .electing, cause: node)
+            return Judgement(status: lastRunningAt[leader] == nil ? .unknown : .electing, cause: node)
         }
         if node.state == .unknown { return Judgement(status: .unknown) }
         // A report from before the last change of a member's node cannot show that the queue has a leader again.
@@ -331,7 +331,7 @@ extension ClusterObserver {
     private func earliestLoss(of old: WatchedQueue, causedBy cause: ClusterNode?) -> Double? {
         if old.isLost, old.status == .unknown { return nil }
         guard let cause else { return old.ledAt }
-        guard let nodeWellAt = wellAt[cause.name] else { return nil }
+        guard let nodeWellAt = lastRunningAt[cause.name] else { return nil }
         let isOnlyTrouble = cluster.cutLinks.isEmpty && cluster.nodes.count { $0.state != .running } == 1
         if isOnlyTrouble || !old.report.isReplicated { return nodeWellAt }
         // Amid other trouble, the queue may have stopped before this node went away.

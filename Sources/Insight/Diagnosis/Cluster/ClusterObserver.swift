@@ -5,11 +5,11 @@ import WarrenManagementModel
 ///
 /// A change happened after the old state was last seen and before the new one was first seen. Its event has both times.
 package struct ClusterObserver: Sendable {
-    /// How long a state may go without evidence before it is unknown. Grows with ``pace``.
+    /// How long a state may go without evidence before it is unknown. Grows with ``nodeListInterval``.
     private static let lifetime: Milliseconds = 20_000
     /// Added to the lifetime while lists are stalled, because a report then takes up to 24 s.
     private static let stalledListAllowance: Milliseconds = 8_000
-    /// If no node answers for this long, that time counts as not observed. Grows with ``pace``.
+    /// If no node answers for this long, that time counts as not observed. Grows with ``nodeListInterval``.
     private static let maxSilence: Milliseconds = 10_000
     /// A node that is merely slow may take this long to answer.
     private static let maxDelay: Milliseconds = 5_000
@@ -19,7 +19,7 @@ package struct ClusterObserver: Sendable {
     private static let startError: Milliseconds = 15_000
     /// The nodes are judged at least this often, even without a new answer.
     private static let judgingInterval: Milliseconds = 1_000
-    /// The nodes are judged only if the last answer is more recent than this. Grows with ``pace``.
+    /// The nodes are judged only if the last answer is more recent than this. Grows with ``nodeListInterval``.
     private static let maxAnswerAge: Milliseconds = 2_000
     /// A node that has joined the cluster counts as starting, rather than down, for this long.
     private static let maxJoinTime: Milliseconds = 120_000
@@ -30,18 +30,18 @@ package struct ClusterObserver: Sendable {
 
     package internal(set) var log = ClusterLog(isPolled: true)
     /// The milliseconds between two readings of the list of nodes, if the nodes are not polled individually.
-    package var pace = 0.0
+    package var nodeListInterval = 0.0
     var queues: [WatchedQueue] = []
     /// The nodes that were away, and that still have a member of a watched queue that is behind its leader.
     var catchingUp: Set<String> = []
     /// Answers to requests that were sent before this time are ignored: the console may have been suspended since.
-    private(set) var blindAt = -Double.infinity
+    private(set) var observationLostAt = -Double.infinity
 
     private var evidence = NodeEvidence()
     /// The last known state of each node, when it was last seen, and when that answer came.
     private(set) var lastSeen: [String: (state: NodeState, at: Double, notedAt: Double)] = [:]
     /// For each node that is not running, when it was last seen running. A node that never was has no entry.
-    private(set) var wellAt: [String: Double] = [:]
+    private(set) var lastRunningAt: [String: Double] = [:]
     /// When each node was last seen to serve before a time in which nothing was observed.
     private var servedUntil: [String: Double] = [:]
     /// When each node started according to its uptime, and when that uptime was requested.
@@ -89,15 +89,15 @@ package struct ClusterObserver: Sendable {
     ///   - wallClock: Seconds since 1970.
     package mutating func advance(to now: Double, wallClock: Double) {
         log.advance(to: now, wallClock: wallClock)
-        if let heardAt, now - heardAt > Self.maxSilence + 2 * pace { loseSight() }
+        if let heardAt, now - heardAt > Self.maxSilence + 2 * nodeListInterval { loseSight() }
         if now - judgedAt >= Self.judgingInterval { judge() }
         judgeContact()
     }
 
     /// Records that the broker has responded, for a response that says nothing about the nodes.
-    package mutating func hear() { hear(ofTime: log.now) }
+    package mutating func recordResponse() { recordResponse(ofTime: log.now) }
 
-    private mutating func hear(ofTime time: Double) {
+    private mutating func recordResponse(ofTime time: Double) {
         observedUntil = max(observedUntil, time)
         heardAt = log.now
         failure = nil
@@ -113,7 +113,7 @@ package struct ClusterObserver: Sendable {
     /// Marks the cluster as out of contact as soon as requests to every node fail. This happens long before
     /// `maxSilence` has passed and the time is logged as unobserved.
     private mutating func judgeContact() {
-        guard let heardAt, let failure, evidence.pulses.values.allSatisfy(\.fails) else {
+        guard let heardAt, let failure, evidence.heartbeatRuns.values.allSatisfy(\.fails) else {
             if cluster.isOutOfContact { log.cluster.isOutOfContact = false }
             return
         }
@@ -122,11 +122,11 @@ package struct ClusterObserver: Sendable {
 
     /// Records one answer of one node, and logs the changes that it shows.
     package mutating func record(_ signal: NodeSignal) {
-        guard signal.from >= blindAt, signal.isAnswered || heardAt != nil else { return }
+        guard signal.from >= observationLostAt, signal.isAnswered || heardAt != nil else { return }
         if signal.isAnswered {
             // A stalled response may contain data that is as old as its request.
             let wasStalled = signal.to - signal.from > NodeEvidence.waitTime
-            hear(ofTime: wasStalled ? signal.from : log.now)
+            recordResponse(ofTime: wasStalled ? signal.from : log.now)
         } else if case .heartbeat(let answer) = signal.answer {
             failure = answer
         }
@@ -136,7 +136,7 @@ package struct ClusterObserver: Sendable {
         evidence.record(signal, known: cluster)
         if evidence.names != previousNames {
             // The first list, or a list that may come from a stray node, does not show that a node joined or left.
-            updateMembership(logsChanges: wasListed && evidence.alone.isEmpty, signal)
+            updateMembership(logsChanges: wasListed && evidence.listedAloneTimes.isEmpty, signal)
         }
         // Skip judging the nodes after a successful heartbeat that changed nothing, which is the usual case.
         if signal.answer != .heartbeat(.answers) || evidence.changedAt != previousChange { judge() }
@@ -154,9 +154,9 @@ package struct ClusterObserver: Sendable {
         updateQueues()
         log.append(Event(at: since, kind: .observed, node: "", state: .unknown))
         heardAt = nil
-        blindAt = log.now
+        observationLostAt = log.now
         cutLinks = [:]
-        evidence.forgetPresent()
+        evidence.forgetCurrentState()
         forgetClusterFindings()
     }
 
@@ -214,7 +214,7 @@ package struct ClusterObserver: Sendable {
     /// Whether an outage in the log already covers a restart. It may be dated after the start, because the node may
     /// already have been starting when a poll first missed it.
     private func hasLoggedOutage(of name: String, startedAt start: Double, lastSeenAt: Double) -> Bool {
-        let latestMiss = lastSeenAt < blindAt ? start : start + Self.startError
+        let latestMiss = lastSeenAt < observationLostAt ? start : start + Self.startError
         return log.periods(ofNode: name).contains { period in
             guard let state = period.state, state.isAway else { return false }
             let end = period.end?.at ?? .infinity
@@ -226,7 +226,7 @@ package struct ClusterObserver: Sendable {
     private mutating func judge() {
         let now = log.now
         // While no node answers, it is not yet known whether this time will count as observed.
-        guard let heardAt, now - heardAt < Self.maxAnswerAge + pace else { return }
+        guard let heardAt, now - heardAt < Self.maxAnswerAge + nodeListInterval else { return }
         judgedAt = now
         evidence.expire(at: now)
         for node in cluster.nodes { judge(node, at: now) }
@@ -291,7 +291,7 @@ package struct ClusterObserver: Sendable {
         {
             return "responds again, but is not yet known to have rejoined its peers"
         }
-        let lifetime = Self.lifetime + 2 * pace + (cluster.hasHangingLists ? Self.stalledListAllowance : 0)
+        let lifetime = Self.lifetime + 2 * nodeListInterval + (cluster.hasHangingLists ? Self.stalledListAllowance : 0)
         return now - lastSighting.notedAt > lifetime ? "is missing from recent responses" : nil
     }
 
@@ -332,8 +332,8 @@ package struct ClusterObserver: Sendable {
         var notBefore = stopsRunning ? lastWellAt : lastSighting?.at
         let beginsAfterOldState = verdict.since > (notBefore ?? -.infinity)
         var since = beginsAfterOldState ? verdict.since : max(verdict.seenAt, notBefore ?? 0)
-        since = min(log.now, max(since, node.since ?? 0, blindAt))
-        if stopsRunning { wellAt[node.name] = notBefore }
+        since = min(log.now, max(since, node.since ?? 0, observationLostAt))
+        if stopsRunning { lastRunningAt[node.name] = notBefore }
         if node.state == .unknown, lastSighting?.state == state { notBefore = nil }
         node.state = state
         node.since = since
@@ -431,8 +431,9 @@ package struct ClusterObserver: Sendable {
             }
         }
         cluster.unconfirmedNodes = servingNodes.filter { name in
-            let oldestValidProof = max(blindAt, evidence.pulses[name]?.since ?? 0, now - 2 * Self.lifetime)
-            return (evidence.provenAt[name] ?? -.infinity) < oldestValidProof
+            let oldestValidProof = max(
+                observationLostAt, evidence.heartbeatRuns[name]?.since ?? 0, now - 2 * Self.lifetime)
+            return (evidence.dataProvenAt[name] ?? -.infinity) < oldestValidProof
         }
         if !cluster.isSplit, let node = evidence.partitions.keys.min(), let at = evidence.listedAt {
             log.append(Event(at: at, kind: .split, node: cluster.nodes.first { $0.state == .cutOff }?.name ?? node))

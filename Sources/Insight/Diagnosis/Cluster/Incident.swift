@@ -20,9 +20,9 @@ package struct Incident: Hashable, Sendable {
     /// milliseconds.
     package static let consequenceSpan = 5_000.0
     /// How many milliseconds of confirms before an incident are treated as part of the incident.
-    package static let lead = 500.0
+    package static let leadTime = 500.0
     /// A pause in confirms is attributed to an incident if it begins within this many milliseconds after the incident.
-    package static let reach = 1_500.0
+    package static let maxPauseDelay = 1_500.0
 
     /// A repair that ends within this time after an incident is shown in one chart with the incident, milliseconds. A
     /// cluster that records its confirms keeps them for only a minute.

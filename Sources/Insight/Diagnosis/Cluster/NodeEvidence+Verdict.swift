@@ -122,7 +122,7 @@ extension NodeEvidence {
         // If another peer has just found the node, wait for that peer's next report before blaming the node.
         let wait = isInCutLink ? Self.peerWait.acrossCutLink : Self.peerWait.usual
         let awaitsPeer = hasPeerJustFound(name, despite: misses, within: wait)
-        let failsHeartbeats = pulses[name]?.fails == true
+        let failsHeartbeats = heartbeatRuns[name]?.fails == true
         if awaitsPeer, !failsHeartbeats { return [] }
 
         let hasKnownObserver = misses.contains { !$0.observer.isEmpty }
@@ -133,7 +133,7 @@ extension NodeEvidence {
                 isInCutLink ? Self.minMisses.viaBalancerAcrossCutLink : Self.minMisses.viaBalancer
             }
         if misses.count >= requiredMisses { return misses }
-        let hasTimedOut = misses.contains(where: \.hasWaited) && !isInCutLink
+        let hasTimedOut = misses.contains(where: \.wasStalled) && !isInCutLink
         return hasTimedOut ? misses : []
     }
 
@@ -145,7 +145,9 @@ extension NodeEvidence {
             guard report.isList == lastMiss.isList, report.isOfMajority, isFromPeer, report.finds(name) else {
                 return false
             }
-            guard lastMiss.from - report.from < wait, pulses[report.observer]?.fails != true else { return false }
+            guard lastMiss.from - report.from < wait, heartbeatRuns[report.observer]?.fails != true else {
+                return false
+            }
             let peerMayHaveMissedIt = misses.contains { $0.observer == report.observer || $0.observer.isEmpty }
             return !peerMayHaveMissedIt
         }
@@ -162,7 +164,7 @@ extension NodeEvidence {
 
     /// Whether a node has answered the console before and after one of these reports was asked for.
     private func hasAnswered(_ name: String, during reports: [Report]) -> Bool {
-        guard let pulse = pulses[name], pulse.answer == .answers else { return false }
+        guard let pulse = heartbeatRuns[name], pulse.answer == .answers else { return false }
         return reports.contains { pulse.since + Self.margin < $0.from && pulse.askedAt > $0.from + Self.margin }
     }
 
@@ -177,17 +179,17 @@ extension NodeEvidence {
     // MARK: States, in order of precedence
 
     private func strayVerdict(_ old: ClusterNode, _ misses: [Report]) -> Verdict? {
-        guard let times = alone[old.name], names.count > 1, misses.last?.from ?? 0 <= times.upperBound,
-            pulses[old.name]?.isConfirmed != true
+        guard let times = listedAloneTimes[old.name], names.count > 1, misses.last?.from ?? 0 <= times.upperBound,
+            heartbeatRuns[old.name]?.isConfirmed != true
         else { return nil }
         return Verdict(
-            state: .stray, since: times.lowerBound, seenAt: times.upperBound, notBefore: provenAt[old.name],
+            state: .stray, since: times.lowerBound, seenAt: times.upperBound, notBefore: dataProvenAt[old.name],
             evidence: "lists only itself, as after a start with an empty data directory")
     }
 
     /// The verdict for a node that does not respond to the console, and that no peer has reached since.
     private func unresponsiveVerdict(_ old: ClusterNode, _ misses: [Report]) -> Verdict? {
-        guard let pulse = pulses[old.name], pulse.fails else { return nil }
+        guard let pulse = heartbeatRuns[old.name], pulse.fails else { return nil }
         let since = pulse.since + (pulse.answer == .silent ? Self.margin : 0)
         let firstLoss = firstPeerLoss(of: old.name, during: pulse)
         let miss = misses.first { $0.to >= pulse.since } ?? (pulse.isConfirmed ? firstLoss : nil)
@@ -211,7 +213,7 @@ extension NodeEvidence {
             verdict.state = .unknown
             verdict.since = pulse.askedAt
             verdict.evidence = "refuses connections; no peer has reported whether it is down or in maintenance"
-            let wait = reports.contains(where: \.hasWaited) ? Self.refusalWait.whileStalled : Self.refusalWait.usual
+            let wait = reports.contains(where: \.wasStalled) ? Self.refusalWait.whileStalled : Self.refusalWait.usual
             return pulse.askedAt - pulse.since > wait ? verdict : nil
         }
         guard let state = stoppedOrDown(old, misses) else { return nil }
@@ -240,7 +242,7 @@ extension NodeEvidence {
         else { return .down }
         // RabbitMQ has stopped before its Erlang VM, as in `rabbitmqctl stop_app` or a shutdown.
         if let times = stopped[old.name], firstMiss.from - times.upperBound < Self.cleanStop.beforeMiss,
-            times.lowerBound - (provenAt[old.name] ?? 0) < Self.cleanStop.afterRunning
+            times.lowerBound - (dataProvenAt[old.name] ?? 0) < Self.cleanStop.afterRunning
         {
             return .stopped
         }
@@ -264,7 +266,7 @@ extension NodeEvidence {
         let name = old.name
         guard let firstMiss = misses.first, let lastMiss = misses.last else { return nil }
         // A response that was stalled by another node may describe any moment until it arrived, so date it by its end.
-        let isLate = firstMiss.hasWaited && wasAnotherMissed(than: name, before: firstMiss)
+        let isLate = firstMiss.wasStalled && wasAnotherMissed(than: name, before: firstMiss)
         var verdict = Verdict(
             state: .cutOff, since: isLate ? firstMiss.to : firstMiss.from, seenAt: lastMiss.from,
             notBefore: foundAt[name],
@@ -275,16 +277,17 @@ extension NodeEvidence {
             if old.state != .silent || ownReport.from > seenAt { return true }
             return minorityReports(of: name).contains { $0.from > old.since ?? 0 && $0.to < lastMiss.from }
         }
-        if let ownReport = minorityReports(of: name).last, ownReport.to > firstMiss.from, pulses[name]?.fails != true,
+        if let ownReport = minorityReports(of: name).last, ownReport.to > firstMiss.from,
+            heartbeatRuns[name]?.fails != true,
             provesCutOff(ownReport)
         {
             if !hasAnswered(name, during: misses) { verdict.seenAt = min(lastMiss.from, ownReport.from) }
             let mayBeStarting = [.down, .stopped].contains(old.state) && ownReport.from - seenAt < Self.minCutOffDelay
             return mayBeStarting ? nil : verdict
         }
-        verdict.seenFrom = soleObserver(of: misses) ?? (pulses[name] == nil ? "" : nil)
+        verdict.seenFrom = soleObserver(of: misses) ?? (heartbeatRuns[name] == nil ? "" : nil)
         let observer = verdict.seenFrom.map { $0.isEmpty ? "the nodes that were asked" : $0 } ?? "the other nodes"
-        if let pulse = pulses[name] {
+        if let pulse = heartbeatRuns[name] {
             if pulse.answer == .outOfService, [.down, .stopped, .starting].contains(old.state) {
                 return Verdict(state: .starting, since: pulse.since, seenAt: pulse.askedAt, evidence: Self.outOfService)
             }
@@ -294,7 +297,7 @@ extension NodeEvidence {
             return hasAnswered(name, during: misses) && !isJoining ? verdict : nil
         }
         // A stalled list does not say which of the missing nodes it waited for.
-        let mayHaveStalledList = lastMiss.hasWaited && ![.down, .stopped].contains(old.state)
+        let mayHaveStalledList = lastMiss.wasStalled && ![.down, .stopped].contains(old.state)
         let isSilent = lastMiss.reaches[name] == .silent || mayHaveStalledList || old.state == .silent
         guard let state = isSilent ? .silent : stoppedOrDown(old, misses) else { return nil }
         verdict.state = state
@@ -321,7 +324,7 @@ extension NodeEvidence {
         guard let first = ownReports.first, let last = ownReports.last else {
             return stillAway(old)
         }
-        guard ownReports.count > 1 || last.hasWaited, pulses[old.name]?.fails != true else { return nil }
+        guard ownReports.count > 1 || last.wasStalled, heartbeatRuns[old.name]?.fails != true else { return nil }
         let missedPeers = cluster.nodes.filter { last.misses($0.name) }
         var verdict = Verdict(state: .cutOff, since: first.from, seenAt: last.from, notBefore: foundAt[old.name])
         let livePeers = missedPeers.filter { peer in
@@ -340,7 +343,9 @@ extension NodeEvidence {
             verdict.evidence = old.evidence
             return verdict
         }
-        let hasUncheckedPeer = missedPeers.contains { pulses[$0.name] == nil && (foundAt[$0.name] ?? 0) <= last.from }
+        let hasUncheckedPeer = missedPeers.contains {
+            heartbeatRuns[$0.name] == nil && (foundAt[$0.name] ?? 0) <= last.from
+        }
         guard hasUncheckedPeer else { return nil }
         verdict.state = .minority
         verdict.evidence = "cannot reach \(missedPeers.map(\.name).listed), which may or may not be running"
@@ -349,7 +354,7 @@ extension NodeEvidence {
 
     /// Renews the state of a node that is away and has no address, if reports keep missing it and none has found it.
     private func stillAway(_ old: ClusterNode) -> Verdict? {
-        guard [.down, .stopped, .silent].contains(old.state), pulses[old.name] == nil,
+        guard [.down, .stopped, .silent].contains(old.state), heartbeatRuns[old.name] == nil,
             let last = reports.last(where: { $0.misses(old.name) }),
             !reports.contains(where: { $0.finds(old.name) && $0.from > old.since ?? 0 })
         else { return nil }
@@ -371,7 +376,7 @@ extension NodeEvidence {
     /// A node that is found only by a peer without a majority. It may still reach the nodes that the peer misses. Nil
     /// if the peer is not known, or if this node is polled too, because then its own answer will decide.
     private func besideMinorityVerdict(_ old: ClusterNode, foundIn sightings: [Report]) -> Verdict? {
-        guard let first = sightings.first, let last = sightings.last, sightings.count > 1 || last.hasWaited,
+        guard let first = sightings.first, let last = sightings.last, sightings.count > 1 || last.wasStalled,
             !last.observer.isEmpty, !reports.contains(where: { $0.observer == old.name })
         else { return nil }
         return Verdict(
@@ -382,13 +387,13 @@ extension NodeEvidence {
     /// The verdict for a node that responds to the console, or that a peer reaches.
     private func servingVerdict(_ old: ClusterNode, seenAt: Double, wasWell: Bool) -> Verdict? {
         let name = old.name
-        let pulse = pulses[name].flatMap { $0.fails ? nil : $0 }
+        let pulse = heartbeatRuns[name].flatMap { $0.fails ? nil : $0 }
         let lastSighting = reports.last { $0.finds(name) }
         guard let time = [pulse?.askedAt, lastSighting?.from].compactMap({ $0 }).max() else { return nil }
         let since = max(pulse?.since ?? 0, lastSighting?.to ?? 0)
         if let since = drained[name], let listedAt {
             return Verdict(
-                state: .draining, since: since, seenAt: listedAt, notBefore: provenAt[name],
+                state: .draining, since: since, seenAt: listedAt, notBefore: dataProvenAt[name],
                 evidence: "is listed as drained")
         }
         if pulse?.answer == .outOfService {
@@ -400,13 +405,13 @@ extension NodeEvidence {
             let wait = old.state == .running ? Self.degradedAfter.ifRunning : Self.degradedAfter.otherwise
             return times.upperBound - times.lowerBound > wait
                 ? Verdict(
-                    state: .degraded, since: times.lowerBound, seenAt: times.upperBound, notBefore: provenAt[name],
+                    state: .degraded, since: times.lowerBound, seenAt: times.upperBound, notBefore: dataProvenAt[name],
                     evidence: "is connected, but its quorum queue members are not running") : nil
         }
         guard wasWell || hasReturned(old, lastSighting: lastSighting, awayAt: seenAt) else { return nil }
         return Verdict(
             state: .running, since: since, seenAt: time,
-            evidence: pulses[name]?.isConfirmed == true ? "answers the other nodes, but not this console" : "")
+            evidence: heartbeatRuns[name]?.isConfirmed == true ? "answers the other nodes, but not this console" : "")
     }
 
     /// Whether the last report that found a node proves that it serves again.
@@ -416,7 +421,7 @@ extension NodeEvidence {
         let requiresMajority = [.cutOff, .minority, .unknown].contains(old.state)
         if requiresMajority, !lastSighting.isOfMajority { return false }
         // Peers list a node that was wiped as running, so one that returns must show that it has its data.
-        if let provenAt = provenAt[name], provenAt < seenAt {
+        if let dataProvenAt = dataProvenAt[name], dataProvenAt < seenAt {
             let hasWaitedForProof = reports.contains {
                 $0.finds(name) && $0.from > seenAt && lastSighting.from - $0.from > Self.dataProofWait
             }
@@ -430,7 +435,7 @@ extension NodeEvidence {
 
     /// When a node was last found, or answered the console.
     func lastSign(of name: String) -> Double {
-        max(foundAt[name] ?? -.infinity, pulses[name]?.answeredAt ?? -.infinity)
+        max(foundAt[name] ?? -.infinity, heartbeatRuns[name]?.answeredAt ?? -.infinity)
     }
 
     /// Whether a majority has missed a node after a time, even if not often enough for a verdict.
@@ -439,7 +444,7 @@ extension NodeEvidence {
     }
 
     /// Since when a node has answered the console's heartbeats; nil if it does not.
-    func answeringSince(_ name: String) -> Double? { pulses[name].flatMap { $0.fails ? nil : $0.since } }
+    func answeringSince(_ name: String) -> Double? { heartbeatRuns[name].flatMap { $0.fails ? nil : $0.since } }
 
     // MARK: Links
 
@@ -531,21 +536,21 @@ extension NodeEvidence {
     func hasHangingLists(_ cluster: Cluster, at now: Double) -> Bool {
         let isWaiting = reports.contains { showsOngoingStall($0, in: cluster, at: now) }
         let isExplained = !cluster.cutLinks.isEmpty || cluster.nodes.contains { $0.state != .running }
-        if isWaiting, isExplained || reports.contains(where: \.hasWaited) { return true }
+        if isWaiting, isExplained || reports.contains(where: \.wasStalled) { return true }
         return cluster.nodes.contains { node in
-            node.state == .silent && !reports.contains { $0.isList && !$0.hasWaited && $0.from > node.since ?? 0 }
+            node.state == .silent && !reports.contains { $0.isList && !$0.wasStalled && $0.from > node.since ?? 0 }
         }
     }
 
     /// Whether a recent report has waited for a silent node, and too few prompt lists have followed it.
     private func showsOngoingStall(_ report: Report, in cluster: Cluster, at now: Double) -> Bool {
-        guard report.hasWaited || report.reaches.values.contains(.silent), now - report.to < Self.maxTroubleAge
+        guard report.wasStalled || report.reaches.values.contains(.silent), now - report.to < Self.maxTroubleAge
         else {
             return false
         }
         // Behind a load balancer, a fast answer may come from a node that reaches all.
         let promptListCount = reports.count {
-            $0.observer == report.observer && $0.isList && !$0.hasWaited && $0.from > report.from
+            $0.observer == report.observer && $0.isList && !$0.wasStalled && $0.from > report.from
         }
         let mayAlternate = report.observer.isEmpty && !cluster.cutLinks.isEmpty
         let requiredLists = mayAlternate ? Self.minPromptListsViaBalancer : 1
@@ -560,8 +565,9 @@ extension NodeEvidence {
 
     /// What a node has reported directly.
     func contact(_ name: String) -> Cluster.Contact {
-        var contact = Cluster.Contact(heartbeat: pulses[name]?.answer, replyTime: pulses[name]?.replyTime ?? 0)
-        guard pulses[name]?.fails != true else { return contact }
+        var contact = Cluster.Contact(
+            heartbeat: heartbeatRuns[name]?.answer, replyTime: heartbeatRuns[name]?.replyTime ?? 0)
+        guard heartbeatRuns[name]?.fails != true else { return contact }
         for report in reports where report.observer == name {
             for other in report.reaches.keys where other != name {
                 guard report.misses(other) || report.finds(other) else { continue }

@@ -44,7 +44,7 @@ struct NodeEvidence: Sendable {
 
         /// Whether the answer took so long that the observer must have waited for a silent node. RabbitMQ waits 5 s or
         /// more for such a node, except in the status of a quorum queue on 4.3.
-        var hasWaited: Bool { to - from > NodeEvidence.waitTime }
+        var wasStalled: Bool { to - from > NodeEvidence.waitTime }
 
         func misses(_ name: String) -> Bool { reaches[name]?.isMiss == true }
         /// Whether the report proves that the observer reached a node. A slow list may prove nothing, because RabbitMQ
@@ -52,7 +52,7 @@ struct NodeEvidence: Sendable {
         /// not running.
         func finds(_ name: String) -> Bool {
             guard reaches[name]?.isMiss == false else { return false }
-            guard isList, hasWaited else { return true }
+            guard isList, wasStalled else { return true }
             return to - from >= NodeEvidence.minWaitToNameSilentNode && hasMiss
         }
 
@@ -107,18 +107,18 @@ struct NodeEvidence: Sendable {
     /// The nodes that are listed as drained, and when that answer first came.
     private(set) var drained: [String: Double] = [:]
     private(set) var partitions: [String: [String]] = [:]
-    private(set) var pulses: [String: Pulse] = [:]
+    private(set) var heartbeatRuns: [String: Pulse] = [:]
     /// The recent reports, in the order in which they were requested.
     private(set) var reports: [Report] = []
     /// When each node was last reached by an observer that was with the majority.
     private(set) var foundAt: [String: Double] = [:]
     /// When each node last proved that it still has its data, by running its member of a queue or by listing the other
     /// nodes. The time is `-infinity` for a node that had the chance to prove this and has not done so.
-    private(set) var provenAt: [String: Double] = [:]
+    private(set) var dataProvenAt: [String: Double] = [:]
     /// For each node whose queue members are reported as stopped, the times of the first and the last such report.
     private(set) var stopped: [String: ClosedRange<Double>] = [:]
     /// The nodes that list only themselves, and when they first and last did.
-    private(set) var alone: [String: ClosedRange<Double>] = [:]
+    private(set) var listedAloneTimes: [String: ClosedRange<Double>] = [:]
     /// For each pair of nodes, when the link between them was last known to work. `idle` spans the later lists that
     /// showed no traffic on that link.
     private(set) var links: [Pair: (workedAt: Double?, idle: ClosedRange<Double>?)] = [:]
@@ -153,10 +153,10 @@ struct NodeEvidence: Sendable {
     }
 
     private mutating func recordStrayList(from name: String, _ signal: NodeSignal) {
-        if alone[name] == nil { changedAt = signal.to }
-        let first = min(alone[name]?.lowerBound ?? .infinity, signal.from)
-        let last = max(alone[name]?.upperBound ?? 0, signal.from)
-        alone[name] = first...last
+        if listedAloneTimes[name] == nil { changedAt = signal.to }
+        let first = min(listedAloneTimes[name]?.lowerBound ?? .infinity, signal.from)
+        let last = max(listedAloneTimes[name]?.upperBound ?? 0, signal.from)
+        listedAloneTimes[name] = first...last
     }
 
     /// Whether a list comes from a stray node: one that has left its cluster and now lists only itself. The alternative
@@ -165,7 +165,7 @@ struct NodeEvidence: Sendable {
         guard listed.count == 1, let name = listed.keys.first, names.count > 1, names.contains(name) else {
             return false
         }
-        if let times = alone[name],
+        if let times = listedAloneTimes[name],
             times.upperBound - max(times.lowerBound, foundAt.values.max() ?? 0) > Self.maxStrayTime
         {
             return false
@@ -179,14 +179,14 @@ struct NodeEvidence: Sendable {
 
     /// Drops the answers attributed to a node, because they may really have come from another node.
     mutating func forget(_ name: String) {
-        pulses[name] = nil
+        heartbeatRuns[name] = nil
         reports.removeAll { $0.observer == name }
         links = links.filter { $0.key.one != name && $0.key.other != name }
     }
 
     /// Drops the evidence about the current state, after a period in which nothing was heard.
-    mutating func forgetPresent() {
-        pulses = [:]
+    mutating func forgetCurrentState() {
+        heartbeatRuns = [:]
         reports = []
         drained = [:]
         partitions = [:]
@@ -195,12 +195,12 @@ struct NodeEvidence: Sendable {
 
     mutating func expire(at now: Double) {
         reports.removeAll { now - $0.to > Self.reportLifetime }
-        pulses = pulses.filter { now - $0.value.askedAt < Self.pulseLifetime }
+        heartbeatRuns = heartbeatRuns.filter { now - $0.value.askedAt < Self.pulseLifetime }
     }
 
     private mutating func record(_ answer: Heartbeat, _ signal: NodeSignal) {
         guard !signal.node.isEmpty else { return }
-        let old = pulses[signal.node]
+        let old = heartbeatRuns[signal.node]
         // Date a success from its reply, because a node that resumes after a freeze also answers a heartbeat that was
         // sent while it was frozen.
         var pulse = Pulse(
@@ -216,7 +216,7 @@ struct NodeEvidence: Sendable {
         } else if old != nil || answer != .answers || reports.last?.misses(signal.node) == true {
             changedAt = signal.to
         }
-        pulses[signal.node] = pulse
+        heartbeatRuns[signal.node] = pulse
     }
 
     private mutating func record(
@@ -228,7 +228,7 @@ struct NodeEvidence: Sendable {
         if names.count == 1, listed.count > 1, signal.node.isEmpty || !names.contains(signal.node), let listedAt,
             let name = names.first, listed[name] != nil
         {
-            alone[name] = listedAt...listedAt
+            listedAloneTimes[name] = listedAt...listedAt
         }
         let report = addReport(listed, signal, isList: true)
         guard signal.from >= listedAt ?? -.infinity else { return }
@@ -237,7 +237,7 @@ struct NodeEvidence: Sendable {
         if report.isOfMajority {
             self.drained = Dictionary(drained.map { ($0, self.drained[$0] ?? signal.to) }) { $1 }
         }
-        alone = alone.filter { name, times in
+        listedAloneTimes = listedAloneTimes.filter { name, times in
             let laterListCount = reports.count { $0.isList && $0.observer.isEmpty && $0.from > times.upperBound }
             return names.contains(name) && laterListCount < Self.listsUntilStrayIsGone
         }
@@ -273,7 +273,7 @@ struct NodeEvidence: Sendable {
         guard reaches.count == clusterSize else { return .undecided }
         // Exactly half of the nodes are unreachable. Trust the observer only while those nodes give no sign of life.
         func answersConsole(_ name: String) -> Bool {
-            guard let pulse = pulses[name], !pulse.fails else { return false }
+            guard let pulse = heartbeatRuns[name], !pulse.fails else { return false }
             return time - pulse.askedAt < Self.pulseAge
         }
         let opposingReports = reports.filter { reachedNodes.contains(where: $0.misses) }
@@ -295,7 +295,7 @@ struct NodeEvidence: Sendable {
             standing: standing(of: reaches, isList: isList, at: signal.from))
         store(report)
         for (name, reach) in reaches {
-            if !isList || name == report.observer { provenAt[name] = provenAt[name] ?? -.infinity }
+            if !isList || name == report.observer { dataProvenAt[name] = dataProvenAt[name] ?? -.infinity }
             if !isList { recordMemberState(reach, on: name, at: report.from) }
             if report.finds(name) { recordFinding(of: name, as: reach, in: report) }
         }
@@ -322,7 +322,7 @@ struct NodeEvidence: Sendable {
         if comparedReports.isEmpty { return report.reaches.values.contains { $0 != .up } }
         // Compare only the nodes that both reports have, because queues may have different members.
         func agrees(_ other: Report) -> Bool {
-            other.hasWaited == report.hasWaited
+            other.wasStalled == report.wasStalled
                 && report.reaches.allSatisfy { name, reach in (other.reaches[name] ?? reach) == reach }
         }
         return !comparedReports.contains(where: agrees)
@@ -333,7 +333,7 @@ struct NodeEvidence: Sendable {
         guard time >= stopped[name]?.upperBound ?? 0 else { return }
         if reach != .stopped {
             stopped[name] = nil
-        } else if time > provenAt[name] ?? 0 {
+        } else if time > dataProvenAt[name] ?? 0 {
             stopped[name] = (stopped[name]?.lowerBound ?? time)...time
         }
     }
@@ -348,8 +348,8 @@ struct NodeEvidence: Sendable {
         if report.isOfMajority, !isHalf, reach == .up { foundAt[name] = max(foundAt[name] ?? 0, report.from) }
         let provesData = report.isList ? name == report.observer : reach == .up
         if provesData {
-            provenAt[name] = max(provenAt[name] ?? 0, report.from)
-            if report.from > alone[name]?.upperBound ?? .infinity { alone[name] = nil }
+            dataProvenAt[name] = max(dataProvenAt[name] ?? 0, report.from)
+            if report.from > listedAloneTimes[name]?.upperBound ?? .infinity { listedAloneTimes[name] = nil }
         }
         guard !report.observer.isEmpty, name != report.observer else { return }
         let pair = Pair(name, report.observer)

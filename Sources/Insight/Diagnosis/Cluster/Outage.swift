@@ -40,7 +40,7 @@ extension ClusterLog.Queue {
     /// Only this many of the demo's most recent pauses count, because it publishes more often shortly before a fault.
     private static let demoPauses = 100
     /// A pause that begins more than this many milliseconds after the incident is attributed to another cause.
-    private static let reach = Incident.reach
+    private static let reach = Incident.maxPauseDelay
     /// A pause is an outage if it is this many times as long as the longest usual one. This allows for random
     /// variation.
     private static let pauseMargin = 1.25
@@ -59,7 +59,7 @@ extension ClusterLog.Queue {
             return isDueToIncident ? .lasting(from: lastConfirm, to: now) : .idle
         }
         guard track.start < begin else { return .notMeasured }
-        let baselineStart = max(begin - Self.baselineSpan, min(floor, begin - Incident.lead), track.start)
+        let baselineStart = max(begin - Self.baselineSpan, min(floor, begin - Incident.leadTime), track.start)
         let confirms = track.buckets.indices.filter {
             (track.buckets[$0] ?? 0) > 0 && track.time(of: $0) >= baselineStart
         }

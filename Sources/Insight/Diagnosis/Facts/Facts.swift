@@ -80,13 +80,13 @@ final class Facts {
     }
 
     /// The time since the first reading.
-    var watched: Seconds { now - (observed.startedAt ?? now) }
+    var observedFor: Seconds { now - (observed.startedAt ?? now) }
 
     /// The objects that are involved in an open warning or critical problem.
-    lazy var troubled = Set(open.values.filter { $0.severity > .info }.flatMap(\.objects))
+    lazy var troubledObjects = Set(open.values.filter { $0.severity > .info }.flatMap(\.objects))
 
     /// The queues that belong to a leak. Reading them one by one would add nothing to that problem.
-    lazy var leaked = Set(open.values.filter { $0.kind == .queueLeak }.flatMap(\.objects))
+    lazy var leakedQueues = Set(open.values.filter { $0.kind == .queueLeak }.flatMap(\.objects))
 
     /// Whether a list has been read, and the last attempt to read it succeeded.
     func has(_ source: Source) -> Bool { observed.readAt[source] != nil && observed.failures[source] == nil }
@@ -100,7 +100,7 @@ final class Facts {
         let supportingLists: [Source] =
             requiredLists.contains(.queues)
             ? [.overview, .settings, .policies, .exchanges, .bindings, .connections, .consumers, .channels] : []
-        return !(requiredLists + supportingLists).contains(where: observed.isAwaited)
+        return !(requiredLists + supportingLists).contains(where: observed.awaitsFirstReading)
     }
 
     // MARK: Queues
@@ -111,7 +111,8 @@ final class Facts {
         return cachedQueues[id]
     }
 
-    /// The queues that hold messages or have had traffic, by name. Streams and the queues of Warren's tails are left out.
+    /// The queues that hold messages or have had traffic, by name. Streams and the queues of Warren's tails are left
+    /// out.
     lazy var queues: [QueueFacts] = observed.queues.records.filter(isJudged).keys.sorted().compactMap(queue)
 
     private func isJudged(_ id: QueueID, _ record: QueueRecord) -> Bool {

@@ -120,7 +120,7 @@ final class QueueFacts {
     var isCounted: Bool { countedFor > 0 }
 
     /// For how long its counters have been complete, so that a difference between them proves a loss.
-    var soundFor: Seconds { min(countedFor, facts.stableFor) }
+    var countersCompleteFor: Seconds { min(countedFor, facts.stableFor) }
 
     /// Whether its consumers hold scheduled tasks until these are due, so that only its ready messages are waiting.
     lazy var holdsScheduledTasks =
@@ -132,9 +132,9 @@ final class QueueFacts {
 
     // MARK: Symptoms
 
-    lazy var waiting = WorkWaits(self)
-    lazy var repeating = WorkRepeats(self)
-    lazy var disappearing = MessagesDisappear(self)
+    lazy var waitingSymptom = WorkWaits(self)
+    lazy var repeatingSymptom = WorkRepeats(self)
+    lazy var disappearingSymptom = MessagesDisappear(self)
 
     // MARK: Role
 
@@ -238,8 +238,8 @@ final class QueueFacts {
         return Set(names).sorted().map { QueueID(vhost: id.vhost, name: $0.wrappedValue) }
     }()
 
-    /// A policy that would give it a dead-letter exchange, if another policy did not outrank it. Only one policy applies to a
-    /// queue (RabbitMQ, "Policies").
+    /// A policy that would give it a dead-letter exchange, if another policy did not outrank it. Only one policy
+    /// applies to a queue (RabbitMQ, "Policies").
     private var displacedPolicy: String? {
         guard let appliedPolicy = record.info?.policy else { return nil }
         let policy = facts.deadLetterPolicies.matching(id, PolicySubject(queueType: record.type))
@@ -284,10 +284,11 @@ final class QueueFacts {
         return trafficAtEnd + trafficAtStart + Self.roundingSlack
     }
 
-    /// The messages per second that are proven to leave the queue without being delivered, and the period that shows it.
+    /// The messages per second that are proven to leave the queue without being delivered, and the period that shows
+    /// it.
     lazy var unread: (rate: Double, window: Seconds)? = {
         let loss = facts.steadyRate(of: history.map(\.unread), slack: unreadSlack)
-        return loss.flatMap { $0.window <= soundFor ? $0 : nil }
+        return loss.flatMap { $0.window <= countersCompleteFor ? $0 : nil }
     }()
 
     var unreadRate: Double? { unread?.rate }
@@ -301,7 +302,7 @@ final class QueueFacts {
             // The held messages can distort the count at both ends of the window.
             return 2 * mostHeld + noise
         }
-        guard let discards, discards.window <= soundFor else { return nil }
+        guard let discards, discards.window <= countersCompleteFor else { return nil }
         // A requeued message looks discarded until its next delivery. If the queue has had a backlog, such messages may
         // still be waiting, so check that messages have really left the queue.
         let removedWithoutAck = history.map { $0.published - $0.settled - $0.total }

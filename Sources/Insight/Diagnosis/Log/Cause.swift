@@ -101,8 +101,8 @@ struct Detection {
 }
 
 extension Problem {
-    /// Every kind of problem. A cause comes before the problems that it can explain. The raw values are in `warren check`'s
-    /// JSON and in the file of muted problems.
+    /// Every kind of problem. A cause comes before the problems that it can explain. The raw values are in `warren
+    /// check`'s JSON and in the file of muted problems.
     package enum Kind: String, Sendable, Codable, CaseIterable {
         case brokerUnreachable = "broker-unreachable"
         case nodeDown = "node-down"
@@ -215,7 +215,8 @@ extension Problem {
         /// Whether it is a symptom of a queue that is reported only if no other problem of that queue explains it.
         package var isGeneral: Bool { [.workWaits, .workRepeats, .messagesDisappear].contains(self) }
 
-        /// Whether it is about the broker or a node. Such a problem is a state that the broker reports, so it ends at once.
+        /// Whether it is about the broker or a node. Such a problem is a state that the broker reports, so it ends at
+        /// once.
         package var isOfCluster: Bool { [.brokerUnreachable, .nodeDown, .partition, .alarm].contains(self) }
     }
 }

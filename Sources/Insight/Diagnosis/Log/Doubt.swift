@@ -10,12 +10,12 @@ struct Doubt {
     /// The doubts of all rules. There are doubts only shortly after the start, because later the diagnosis has enough
     /// history of its own.
     static func all(_ facts: Facts) -> [Doubt] {
-        guard facts.watched < facts.periods.trend else { return [] }
+        guard facts.observedFor < facts.periods.trend else { return [] }
         return Problem.Kind.allCases.filter(facts.canApply).flatMap { kind in
             kind.rule.doubts(in: facts).filter { $0.lists.allSatisfy(facts.has) && !facts.isOpen(kind, $0.subject) }
         }
     }
 
     /// Whether one of its lists has been read only once, so that nothing is known of how it changes.
-    func awaitsSecondReading(_ observed: Observations) -> Bool { lists.contains { observed.timeRead($0) == 0 } }
+    func awaitsSecondReading(_ observed: Observations) -> Bool { lists.contains { observed.readingSpan(of: $0) == 0 } }
 }

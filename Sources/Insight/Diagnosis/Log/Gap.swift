@@ -136,7 +136,7 @@ package enum Gap: Hashable, Sendable, Codable {
 
     static func all(_ facts: Facts) -> [Gap] {
         let requestGaps = ofRequests(facts)
-        if Source.allCases.contains(where: facts.observed.isAwaited) { return [.notRead] + requestGaps }
+        if Source.allCases.contains(where: facts.observed.awaitsFirstReading) { return [.notRead] + requestGaps }
         return requestGaps + ofAccess(facts) + ofObservation(facts) + ofCounters(facts)
     }
 
@@ -179,7 +179,7 @@ package enum Gap: Hashable, Sendable, Codable {
         if !unreadSuspects.isEmpty { gaps.append(.suspectsUnread(Queues(unreadSuspects.map(\.id)))) }
         let awaitsList = facts.doubts.contains { $0.awaitsSecondReading(observed) }
         if awaitsList || facts.clientQuestions.contains(where: \.isUrgent) { gaps.append(.clientsUnread) }
-        let undecidedObjects = Set(facts.doubts.map(\.subject)).subtracting(facts.troubled)
+        let undecidedObjects = Set(facts.doubts.map(\.subject)).subtracting(facts.troubledObjects)
         if !undecidedObjects.isEmpty { gaps.append(.undecided(undecidedObjects.sorted { $0.id < $1.id })) }
         let brieflyObservedQueues = facts.queues.filter(\.isObservedTooBriefly).map(\.id)
         if !brieflyObservedQueues.isEmpty {
@@ -224,7 +224,7 @@ extension Gap.Queues {
 extension QueueFacts {
     /// Whether its messages may be stuck, but only a longer observation can show that.
     fileprivate var isObservedTooBriefly: Bool {
-        guard role == .work, !facts.troubled.contains(object) else { return false }
+        guard role == .work, !facts.troubledObjects.contains(object) else { return false }
         guard record.hasPast || facts.observed.broker?.isRabbitMQ != true else { return false }
         if isOnFirstJobs, !holdsScheduledTasks, history.stalledFor >= facts.patience { return true }
         return history.span < facts.scaled(BacklogGrowth.minTime) && history.rows.allSatisfy { $0.value.total > 0 }

@@ -9,8 +9,8 @@ enum Layer: Hashable, Sendable {
     case cause
 }
 
-/// The ways in which trouble shows, regardless of cause. Each has a folder in `Symptoms`, with a rule for each kind of object
-/// that can show it.
+/// The ways in which trouble shows, regardless of cause. Each has a folder in `Symptoms`, with a rule for each kind of
+/// object that can show it.
 enum Symptom: CaseIterable, Sendable {
     /// Work waits and is not being finished.
     case waiting
@@ -26,8 +26,8 @@ enum Symptom: CaseIterable, Sendable {
     case stopped
 }
 
-/// The general symptoms that the last evaluations have found, including those that a cause explains. A symptom belongs to its
-/// queue, so it lasts while its causes and its clients change.
+/// The general symptoms that the last evaluations have found, including those that a cause explains. A symptom belongs
+/// to its queue, so it lasts while its causes and its clients change.
 struct SymptomMemory: Sendable {
     private var sightings: [Problem.Key: (evidence: any Cause, at: Seconds)] = [:]
 

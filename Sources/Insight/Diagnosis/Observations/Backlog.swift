@@ -1,7 +1,7 @@
 package import WarrenManagementModel
 
-/// The newest counts of a queue and their trend, as the screen shows them. Problems quote these figures, so that the words
-/// of a problem and the row of its queue agree.
+/// The newest counts of a queue and their trend, as the screen shows them. Problems quote these figures, so that the
+/// words of a problem and the row of its queue agree.
 package struct Backlog: Hashable, Sendable, Codable {
     /// The time over which ``growth`` is measured.
     package static let period: Seconds = 60

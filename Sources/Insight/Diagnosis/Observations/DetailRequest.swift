@@ -136,11 +136,12 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     /// Ranks a queue of which only the counts are listed; nil if it need not be read. The queue is read when its counts
     /// look wrong, and again when they change.
     private static func rank(screened id: QueueID, _ record: QueueRecord, _ facts: Facts) -> Suspect.Rank? {
-        guard let screening = record.screening, let latest = record.latest, !facts.leaked.contains(.queue(id)) else {
+        guard let screening = record.screening, let latest = record.latest, !facts.leakedQueues.contains(.queue(id))
+        else {
             return nil
         }
         let entry = screening.entry
-        let isTroubled = facts.troubled.contains(.queue(id)) || record.isListedAsDown
+        let isTroubled = facts.troubledObjects.contains(.queue(id)) || record.isListedAsDown
         let unaccountedDeliveries = entry.delivered.asCount - entry.settled.asCount - latest.unacked
         let sinceSettled = facts.now - (screening.settledAt ?? -.infinity)
         let hasStopped = (facts.patience...facts.periods.trend).contains(sinceSettled)
@@ -175,7 +176,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     /// At most one exclusive queue that is part of a problem, such as a leak. It is read to find its owner, because
     /// only the response for a single queue names the connection.
     private static func exclusiveQueueToIdentify(_ facts: Facts) -> [Suspect] {
-        let unreadExclusiveQueues = facts.troubled.filter { object in
+        let unreadExclusiveQueues = facts.troubledObjects.filter { object in
             guard object.type == .queue, let record = facts.observed.queues[object.id] else { return false }
             return record.isExclusive && record.askedAt == nil
         }

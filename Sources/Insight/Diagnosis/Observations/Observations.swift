@@ -217,10 +217,10 @@ struct Observations: Sendable {
     var isScreened: Bool { queues.isScreened }
 
     /// The time from the first reading of a list to the last; 0 before the second.
-    func timeRead(_ source: Source) -> Seconds { (readAt[source] ?? 0) - (firstReadAt[source] ?? 0) }
+    func readingSpan(of source: Source) -> Seconds { (readAt[source] ?? 0) - (firstReadAt[source] ?? 0) }
 
     /// Whether the first answer for a list is still expected.
-    func isAwaited(_ source: Source) -> Bool {
+    func awaitsFirstReading(of source: Source) -> Bool {
         // The settings are a separate list only while the queues are screened.
         if source == .settings, !isScreened { return false }
         return readAt[source] == nil && !isStale(source)

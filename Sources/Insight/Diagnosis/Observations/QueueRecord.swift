@@ -26,7 +26,7 @@ struct QueueRecord: Sendable {
     /// Whether the queue was unavailable when its settings were last read.
     private(set) var isListedAsDown = false
     /// The ready messages below the highest priority that has any (quorum queues of RabbitMQ 4.3).
-    private(set) var outranked = Timeline<Int>()
+    private(set) var lowerPriorityCounts = Timeline<Int>()
 
     private(set) var history = Timeline<StatsSample>()
     /// When it was last read by itself, and whether ``history`` begins with the broker's own samples.
@@ -45,7 +45,7 @@ struct QueueRecord: Sendable {
     /// Whether it has had a consumer other than Warren's own.
     private(set) var hadApplication = false
     /// A running count of the consumers that were new compared with the previous reading.
-    private(set) var arrivals = Timeline<Int>()
+    private(set) var newConsumerCounts = Timeline<Int>()
 
     /// The connection of the most recent consumer whose connection was listed. The heartbeat is in seconds; 0 means
     /// none.
@@ -97,7 +97,7 @@ struct QueueRecord: Sendable {
         if let sample = StatsSample(queue) { history.record(sample, at: now) }
         if let countsByPriority = queue.messagesByPriority?.filter({ $0.value > 0 }) {
             let lowerPriorities = countsByPriority.sorted { Int($0.key) ?? 0 < Int($1.key) ?? 0 }.dropLast()
-            outranked.append(lowerPriorities.reduce(0) { $0 + Optional($1.value).asCount }, at: now)
+            lowerPriorityCounts.append(lowerPriorities.reduce(0) { $0 + Optional($1.value).asCount }, at: now)
         }
         if history.start == now { hasPast = false }
         record(consumerCount: queue.consumers, at: now)
@@ -142,7 +142,7 @@ struct QueueRecord: Sendable {
         func identity(_ consumer: ConsumerInfo) -> [String?] { [consumer.channelDetails?.name, consumer.consumerTag] }
         let previousIdentities = consumers.map { Set($0.map(identity)) }
         let newcomerCount = listed.count { previousIdentities?.contains(identity($0)) == false }
-        arrivals.append((arrivals.last ?? 0) + newcomerCount, at: now)
+        newConsumerCounts.append((newConsumerCounts.last ?? 0) + newcomerCount, at: now)
         consumers = listed
         hadApplication = hadApplication || listed.contains { !$0.consumerTag.hasPrefix("warren.") }
         if !listed.allSatisfy(\.isCounted) { uncountedAt = now }

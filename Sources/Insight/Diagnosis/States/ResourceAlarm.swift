@@ -23,7 +23,7 @@ struct ResourceAlarm: ProblemRule {
         (facts.observed.nodes + facts.observed.alarmed).compactMap { node in
             guard let alarms = node.alarms, !alarms.isEmpty, node.state.isServing else { return nil }
             let blocked = facts.observed.connections.values.map(\.info).filter { $0.state == "blocked" }
-            let remedies = alarms.map { ByteUse.raising($0 == "memory" ? .memory : .disk, facts) }
+            let remedies = alarms.map { ByteUse.limitRemedy(for: $0 == "memory" ? .memory : .disk, facts) }
             return Self(resources: alarms, blocked: blocked.map(\.title).sorted(), remedies: remedies).detection(
                 .critical, BrokerObject(.node, node.name), lasted: 0)
         }

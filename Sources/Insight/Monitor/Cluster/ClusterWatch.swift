@@ -6,7 +6,7 @@ import WarrenManagementModel
 struct Precautions: Equatable, Sendable {
     /// Whether all lists except the list of nodes are suspended. This is set while lists hang or the cluster is
     /// divided, because requests would pile up in the broker or be useless.
-    var holdsLists = false
+    var suspendsLists = false
     /// Whether the broker's statistics may currently count a queue twice.
     var recounts = false
     /// Whether the questions to single nodes already provide the leaders of the watched queues.
@@ -84,7 +84,7 @@ struct ClusterWatch: Sendable {
     // MARK: Around each event
 
     mutating func advance(to now: Duration, _ state: MonitorState) {
-        observer.pace = observer.isAsked ? 0 : state.nodes.interval.inMilliseconds
+        observer.nodeListInterval = observer.isAsked ? 0 : state.nodes.interval.inMilliseconds
         observer.advance(to: now.inMilliseconds, wallClock: state.wallClock + now / .seconds(1))
     }
 
@@ -100,21 +100,23 @@ struct ClusterWatch: Sendable {
     mutating func plan(_ contact: inout Contact, _ scheduler: Scheduler, hasOverview: Bool, at now: Duration) -> Plan {
         var plan = Plan()
         if exchange(&hasOtherRelease, with: false) {
-            contact.turn(to: contact.endpoint)
+            contact.switchEndpoint(to: contact.endpoint)
             plan.startsOver = true
         }
         guard mayAskNodes else { return plan }
         let isLate = if let lateAt = lateTime(contact, scheduler) { lateAt <= now } else { false }
         // While a node is silent, the first overview does not arrive, so other requests must identify that node.
         let isFirstAnswerLate = isLate && contact.broker == nil
-        let isStartupStalled = isFirstAnswerLate || contact.isAssuming
+        let isStartupStalled = isFirstAnswerLate || contact.hasProvisionalCapabilities
         let isFirstLook = !hasOverview && isStartupStalled
         observer.isAsked = isFirstLook || asksNodes(contact)
 
         guard observer.isAsked else { return plan }
         let cluster = observer.cluster
         let queues = replicatedQueues(contact)
-        if isFirstLook, cluster.hasHangingLists, !contact.isAssuming, let identity { contact.assume(identity) }
+        if isFirstLook, cluster.hasHangingLists, !contact.hasProvisionalCapabilities, let identity {
+            contact.assume(identity)
+        }
         if takePrecautions(&contact, hasReplicatedQueues: !queues.isEmpty, at: now) { plan.startsOver = true }
         guard !scheduler.isPaused else { return plan }
         let situation = NodeWatch.Situation(
@@ -136,18 +138,18 @@ struct ClusterWatch: Sendable {
         let areListsUseless = cluster.hasHangingLists || cluster.isDivided
         let previousPrecautions = precautions
         precautions = Precautions(
-            holdsLists: contact.broker != nil && areListsUseless, recounts: now < recountUntil,
+            suspendsLists: contact.broker != nil && areListsUseless, recounts: now < recountUntil,
             hasLeaders: hasReplicatedQueues && nodeWatch.getsMembers)
         let betterEndpoint = nodeWatch.betterEndpoint(than: contact.endpoint, cluster)
         guard precautions != previousPrecautions || betterEndpoint != nil else { return false }
-        let areListsResumed = previousPrecautions.holdsLists && !precautions.holdsLists
-        if precautions.holdsLists, !previousPrecautions.holdsLists { heldSince = now }
+        let areListsResumed = previousPrecautions.suspendsLists && !precautions.suspendsLists
+        if precautions.suspendsLists, !previousPrecautions.suspendsLists { heldSince = now }
         if areListsResumed { suspectUntil = max(suspectUntil, now + (now - heldSince) * Self.cacheFactor) }
-        if areListsResumed, contact.isAssuming { contact.turn(to: contact.endpoint) }
-        if let betterEndpoint { contact.turn(to: betterEndpoint) }
+        if areListsResumed, contact.hasProvisionalCapabilities { contact.switchEndpoint(to: contact.endpoint) }
+        if let betterEndpoint { contact.switchEndpoint(to: betterEndpoint) }
         // Reuse the known capabilities. A request for them would hang too, and they are the same on all nodes of a
         // cluster.
-        if precautions.holdsLists, !contact.isConnected, let broker = contact.broker {
+        if precautions.suspendsLists, !contact.isConnected, let broker = contact.broker {
             contact.connect(to: broker)
             return true
         }
@@ -200,17 +202,17 @@ struct ClusterWatch: Sendable {
         followWatchList()
     }
 
-    mutating func follow(_ probe: ProbeReading) {
+    mutating func watchQueues(of probe: ProbeReading) {
         watchList.probed = probe.hasEnded ? [] : probe.queues.map { QueueID(vhost: probe.name.vhost, name: $0.name) }
         followWatchList()
     }
 
     /// Updates the watch list and the known leaders from queues that were read in full.
-    mutating func see(_ page: Page<QueueInfo>, askedAt: Duration, _ contact: Contact, _ state: MonitorState) {
+    mutating func recordQueues(_ page: Page<QueueInfo>, askedAt: Duration, _ contact: Contact, _ state: MonitorState) {
         // Ignore a page that may come from a stray node, which has left the cluster and so lists no queues.
         let mayBeFromStrayNode = page.items.isEmpty && !observer.cluster.nodes.allSatisfy(\.isServing)
         guard !observer.cluster.isDivided, !mayBeFromStrayNode else { return }
-        watchList.offer(page, state.listedQueues)
+        watchList.update(from: page, state.listedQueues)
         watchAffectedQueues(state)
         // Do not take leaders from a node without a majority, because it lists the other nodes' queues as down.
         let answeringNode = nodeWatch.node(at: contact.endpoint).flatMap { observer.cluster[$0] }
@@ -251,7 +253,7 @@ struct ClusterWatch: Sendable {
     mutating func receive(
         _ answer: Answer, askedAt: Duration, _ contact: Contact, _ state: inout MonitorState, at now: Duration
     ) {
-        observer.hear()
+        observer.recordResponse()
         switch answer {
         case .overview(let overview): identify(overview.node, at: contact.endpoint)
         case .nodes(let nodes): store(nodes, askedAt: askedAt, contact, &state, at: now)
@@ -271,7 +273,7 @@ struct ClusterWatch: Sendable {
     }
 
     /// Handles the answer of a single node.
-    mutating func hear(
+    mutating func receiveNodeAnswer(
         _ question: NodeWatch.Question, _ answer: NodeWatch.Answer, _ state: inout MonitorState, at now: Duration
     ) {
         let askedAt = nodeWatch.finish(question, answer, at: now)
@@ -293,7 +295,7 @@ struct ClusterWatch: Sendable {
         case .depths(let entries): store(depths: entries, &state, at: now)
         case .failed(.server(500, _)?) where question.kind == .members:
             record(.members([:]), by: nodeWatch.node(at: question.endpoint) ?? "", during: askedAt...now, &state)
-        case .failed(let error): if let error, !error.isUnanswered { observer.hear() }
+        case .failed(let error): if let error, !error.isUnanswered { observer.recordResponse() }
         }
     }
 
@@ -331,7 +333,7 @@ struct ClusterWatch: Sendable {
         // Detect an upgrade from the nodes' versions, because behind a load balancer no lost connection reveals it.
         hasOtherRelease =
             !previousReleases.isEmpty && !state.releases.isEmpty && previousReleases != state.releases
-            && !precautions.holdsLists
+            && !precautions.suspendsLists
         state.history.record(nodes: nodes, at: now)
     }
 
@@ -350,7 +352,7 @@ struct ClusterWatch: Sendable {
         let previousNodes = state.cluster.nodes
         state.clusterLog.noteGap(before: timeline)
         state.clusterLog.merge(timeline)
-        watchList.learn(state.clusterLog)
+        watchList.findSilentQueues(in: state.clusterLog)
         if state.cluster.nodes != previousNodes { watchAffectedQueues(state) }
     }
 

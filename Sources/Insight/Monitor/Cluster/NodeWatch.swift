@@ -422,7 +422,8 @@ extension Array {
 extension NodeWatch.Answer {
     /// Joins the statuses of several quorum queues. A queue that was deleted or has not answered is left out.
     ///
-    /// - Throws: The broker's error if it has failed for any queue, and otherwise the first error if no queue has answered.
+    /// - Throws: The broker's error if it has failed for any queue, and otherwise the first error if no queue has
+    ///   answered.
     init(joining results: [(QueueID, Result<[ReplicaStatus], EndpointError>)]) throws(EndpointError) {
         var statuses: [QueueID: [ReplicaStatus]] = [:]
         var errors: [EndpointError] = []

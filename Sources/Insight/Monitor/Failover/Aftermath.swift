@@ -73,7 +73,7 @@ struct AftermathWatch: Sendable {
     private var leaders: [String] = []
 
     /// Records a list of all queues or all connections, and ignores any other reading.
-    mutating func take(_ reading: Reading, at now: Seconds) {
+    mutating func record(_ reading: Reading, at now: Seconds) {
         let isDue = if let incident { now >= incident.upperBound + Self.grace } else { false }
         switch reading {
         case .queues(let queues):

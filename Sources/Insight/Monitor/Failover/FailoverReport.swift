@@ -14,8 +14,8 @@ package struct FailoverReport: Hashable, Sendable, Codable {
         /// The shortest time that the queue can have been without a leader, in milliseconds. Nil if the queue did not
         /// lose its leader, or if its confirms are measured, because they give a more exact outage.
         package var leaderlessLeast: Double?
-        /// The longest time that the queue can have been without a leader, milliseconds. Nil also while the queue has no
-        /// leader.
+        /// The longest time that the queue can have been without a leader, milliseconds. Nil also while the queue has
+        /// no leader.
         package var leaderlessMost: Double?
         /// How long the queue confirmed nothing, milliseconds; nil if no outage is known.
         package var outageMilliseconds: Double?
@@ -32,8 +32,8 @@ package struct FailoverReport: Hashable, Sendable, Codable {
 
     /// The nodes that do not serve clients now, including nodes that were down before the first poll.
     package var down: [String]
-    /// The event that began the newest incident; nil if none was recorded. The first poll cannot show an incident, only the
-    /// nodes that are ``down``.
+    /// The event that began the newest incident; nil if none was recorded. The first poll cannot show an incident, only
+    /// the nodes that are ``down``.
     package var incident: ClusterTimeline.Event?
     /// The precision of the times, milliseconds.
     package var precisionMilliseconds: Double

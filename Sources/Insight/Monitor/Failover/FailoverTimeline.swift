@@ -1,8 +1,8 @@
 package import WarrenDiagnosis
 package import WarrenManagementModel
 
-/// The timeline of an incident for the screen: the state of each node, the confirms and the outage of each watched queue,
-/// and the events. Computed from a recording alone, without requests.
+/// The timeline of an incident for the screen: the state of each node, the confirms and the outage of each watched
+/// queue, and the events. Computed from a recording alone, without requests.
 ///
 /// ```swift
 /// let timeline = FailoverTimeline(recording, width: 43)
@@ -295,8 +295,8 @@ private struct LeaderlessHistory {
 
 extension FailoverTimeline.Span {
     fileprivate init(_ period: ClusterLog.Period) {
-        least = period.least
-        most = period.most
+        least = period.minLength
+        most = period.maxLength
     }
 }
 

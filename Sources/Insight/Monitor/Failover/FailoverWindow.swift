@@ -3,10 +3,10 @@ import WarrenDiagnosis
 /// The time range that a timeline shows, divided into cells.
 package struct FailoverWindow: Hashable, Sendable {
     /// How much is shown before an incident, milliseconds.
-    package static let before = Incident.lead
+    package static let before = Incident.leadTime
     /// How long the initial phase of an incident lasts, in milliseconds. A pause that begins in it belongs to the
     /// incident.
-    package static let after = Incident.reach
+    package static let after = Incident.maxPauseDelay
     /// The possible widths of a cell, milliseconds.
     static let zooms = [10.0, 20, 30, 40, 50, 60, 80] + decade + decade.map { $0 * 10 } + decade.map { $0 * 100 }
     private static let decade = [100.0, 120, 150, 200, 250, 300, 400, 500, 600, 800]

@@ -105,7 +105,7 @@ struct WatchList: Hashable, Sendable {
     }
 
     /// Finds the watched queues that never confirm, so that other queues can take their places.
-    mutating func learn(_ recording: ClusterLog) {
+    mutating func findSilentQueues(in recording: ClusterLog) {
         for queue in recording.queues {
             guard let track = queue.track else { continue }
             if track.lastConfirm != nil {
@@ -119,7 +119,7 @@ struct WatchList: Hashable, Sendable {
     /// Updates the automatic choice from a queue list. Watched queues stay as long as they exist, so that the panel
     /// does not change whenever the traffic does. Only a queue without traffic or confirms is replaced, by one with
     /// traffic.
-    mutating func offer(_ page: Page<QueueInfo>, _ request: QueuePageRequest) {
+    mutating func update(from page: Page<QueueInfo>, _ request: QueuePageRequest) {
         let isCompleteList = page.isWhole && request.vhost == nil && request.nameFilter.isEmpty
         let listedIDs = Set(page.items.map(\.id))
         forgetQueues(notIn: listedIDs, isCompleteList: isCompleteList)

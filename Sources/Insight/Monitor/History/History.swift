@@ -133,8 +133,8 @@ package struct History: Sendable {
         for sample in samples { queues[sample.id, default: QueueHistory()].record(countsOf: sample, at: time) }
     }
 
-    /// Records the detail of one queue and returns it with its rates filled in. If a list has just added a point for the
-    /// queue, the detail replaces that point.
+    /// Records the detail of one queue and returns it with its rates filled in. If a list has just added a point for
+    /// the queue, the detail replaces that point.
     mutating func record(detail sample: QueueInfo, at time: Duration, isListed: Bool) -> QueueInfo {
         makeRoom(for: queues[sample.id] == nil ? 1 : 0, keeping: [sample.id])
         var sample = sample

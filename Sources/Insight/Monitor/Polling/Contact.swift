@@ -1,7 +1,7 @@
 import WarrenManagementModel
 
-/// Which endpoint is in use, and whether it answers. When it cannot be reached the next one is tried at once. After a round
-/// without success, each attempt waits.
+/// Which endpoint is in use, and whether it answers. When it cannot be reached the next one is tried at once. After a
+/// round without success, each attempt waits.
 struct Contact: Sendable {
     let endpointCount: Int
     /// The index of the endpoint in use.
@@ -12,7 +12,7 @@ struct Contact: Sendable {
     private(set) var isConnected = false
     /// Whether ``broker`` is provisional: it was inferred from the nodes' first answers, because the overview has not
     /// arrived yet.
-    private(set) var isAssuming = false
+    private(set) var hasProvisionalCapabilities = false
     /// The connections that were lost or refused since the last answer, over all endpoints.
     private var failures = 0
     private var error: EndpointError?
@@ -41,13 +41,13 @@ struct Contact: Sendable {
     /// Continues with provisional capabilities, because the first request to the endpoint has stalled.
     mutating func assume(_ broker: EndpointCapabilities) {
         self.broker = broker
-        isAssuming = true
+        hasProvisionalCapabilities = true
     }
 
     /// Switches to the endpoint at index `other`, so that its capabilities are requested next. It may be the current
     /// endpoint, for example after an upgrade.
-    mutating func turn(to other: Int) {
-        if other == endpoint { isAssuming = false }
+    mutating func switchEndpoint(to other: Int) {
+        if other == endpoint { hasProvisionalCapabilities = false }
         endpoint = other
         isConnected = false
     }
@@ -58,21 +58,21 @@ struct Contact: Sendable {
         case (.capabilities, _), (_, .unauthorized): true
         // While all nodes are down, the cluster in this process still reports its faults and its timeline.
         case (_, .unreachable) where broker?.isEmbedded == true && broker?.injectsFaults == true: false
-        case (_, .timedOut) where precautions.holdsLists: false
+        case (_, .timedOut) where precautions.suspendsLists: false
         // Keep the only endpoint, because it may still send its timeline. A Warren whose node is paused answers all
         // other requests with 503.
         case (.overview, .server) where endpointCount == 1: false
         case (.overview, _): error.isUnanswered
         // A closed connection alone is not enough, because a proxy may cut off one long list and let the others
         // through.
-        case (_, .unreachable(_, .connectionClosed, _)): precautions.holdsLists
+        case (_, .unreachable(_, .connectionClosed, _)): precautions.suspendsLists
         case (_, .unreachable): true
         default: false
         }
     }
 
     /// Switches to the next endpoint, and returns how long to wait before asking it.
-    mutating func lose(_ error: EndpointError, interval: Duration) -> Duration {
+    mutating func failOver(after error: EndpointError, interval: Duration) -> Duration {
         failures += 1
         self.error = error
         endpoint = (endpoint + 1) % endpointCount

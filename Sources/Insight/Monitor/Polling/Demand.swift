@@ -120,7 +120,8 @@ struct Demand: Equatable, Sendable {
         case .wiring: return isShared ? .survey(.bindings) : .wiring(vhost: vhost)
         case .declared(let key): return .declared(key, vhost: vhost)
         case .timeline:
-            // Another console may use the watch list of a remote broker, so it is changed only while the timeline is shown.
+            // Another console may use the watch list of a remote broker, so it is changed only while the timeline is
+            // shown.
             return .timeline(watching: followsFailover(broker) ? broker.watched : nil)
         case .leadership:
             return broker.watched.isEmpty || broker.precautions.hasLeaders ? nil : .leadership(broker.watched)
@@ -142,7 +143,7 @@ struct Demand: Equatable, Sendable {
     /// because the visible rows are then refreshed separately.
     private func isCostly(_ resource: Resource, _ broker: Circumstances) -> Bool {
         guard resource != .queues else { return broker.counting != .off }
-        return broker.long.contains(resource) && !broker.capabilities.isEmbedded
+        return broker.longLists.contains(resource) && !broker.capabilities.isEmbedded
     }
 
     private func paceWhileShown(of resource: Resource, _ broker: Circumstances) -> Pace {
@@ -203,7 +204,7 @@ struct Circumstances: Equatable, Sendable {
 
     @Indirect var capabilities: EndpointCapabilities
     /// The lists that do not fit one page.
-    var long: Set<Resource>
+    var longLists: Set<Resource>
     /// The lists that are read for all vhosts, for the panels and the diagnosis together.
     var shared: Set<Resource>
     var counting: Counting

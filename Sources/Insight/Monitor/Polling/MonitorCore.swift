@@ -122,8 +122,8 @@ struct MonitorCore: Sendable {
             publisher.noteCommand(at: now)
         case .finished(let id, let result, let replyTimes): finish(id, result, replyTimes: replyTimes, at: now)
         case .heard(let question, let answer):
-            cluster.hear(question, answer, &store.state, at: now)
-            if cluster.precautions.holdsLists || demand.visible.contains(.timeline) {
+            cluster.receiveNodeAnswer(question, answer, &store.state, at: now)
+            if cluster.precautions.suspendsLists || demand.visible.contains(.timeline) {
                 publisher.noteAnswerOfNode(at: now)
             }
         case .probed(let reading):
@@ -132,7 +132,7 @@ struct MonitorCore: Sendable {
                 execute(.refresh, at: now)
             }
             store.state.probe = reading
-            cluster.follow(reading)
+            cluster.watchQueues(of: reading)
             publisher.noteUrgent(at: now)
         }
     }
@@ -180,7 +180,7 @@ struct MonitorCore: Sendable {
             guard let request = scheduler.finish(id, replyTimes: replyTimes, work: answer.work, at: now) else { return }
             receive(answer, to: request, at: now)
             // Most answers about a single client are not urgent, so they are published with the next refresh.
-            if case .object = query, survey?.hasNews == false { return }
+            if case .object = query, survey?.needsEvaluation == false { return }
             publisher.noteAnswer(to: request.need, isFirst: isFirst, at: now)
         case .failure(let error):
             guard let request = scheduler.finish(id, error: error, replyTimes: replyTimes, at: now) else { return }
@@ -200,8 +200,8 @@ struct MonitorCore: Sendable {
         }
         cluster.receive(answer, askedAt: request.sentAt, contact, &store.state, at: now)
         store.receive(answer, to: request.query, demand, at: now)
-        if let page = store.queueList.unwatched.take() {
-            cluster.see(page, askedAt: request.sentAt, contact, store.state)
+        if let page = store.queueList.pageForClusterWatch.take() {
+            cluster.recordQueues(page, askedAt: request.sentAt, contact, store.state)
         }
         survey?.receive(answer, to: request.query, isDivided: store.state.cluster.isDivided, at: now)
         if survey?.readsQueues(with: request.query) == true { store.state.surveyError = nil }
@@ -225,7 +225,7 @@ struct MonitorCore: Sendable {
     /// Moves on to the next endpoint, and starts over there.
     private mutating func giveUpEndpoint(after error: EndpointError, at now: Duration) {
         if contact.isConnected { cluster.leaveEndpoint(&store.state) }
-        let wait = contact.lose(error, interval: demand.interval)
+        let wait = contact.failOver(after: error, interval: demand.interval)
         scheduler.startOver(at: now)
         updateNeeds(at: now)
         scheduler.postpone(.capabilities, until: now + wait)
@@ -237,9 +237,9 @@ struct MonitorCore: Sendable {
         updateNeeds(at: now)
         guard !demand.isResting else { return [] }
         guard contact.isConnected else { return scheduler.dispatch(at: now) { $0 == .capabilities } }
-        let holdsLists = cluster.precautions.holdsLists
+        let suspendsLists = cluster.precautions.suspendsLists
         return scheduler.dispatch(at: now, beside: cluster.openQuestions(to: contact.endpoint)) {
-            !holdsLists || $0 == .nodes
+            !suspendsLists || $0 == .nodes
         }
     }
 
@@ -252,14 +252,14 @@ struct MonitorCore: Sendable {
                 survey?.objectNeeds(roundTrip: scheduler.link.roundTrip, queueCount: store.length(of: .queues), at: now)
                 ?? []
         }
-        scheduler.need(needs, remembering: store.sources.values, at: now)
+        scheduler.setNeeds(needs, remembering: store.sources.values, at: now)
     }
 
     /// Recomputes the lists that the panels and the diagnosis need, if their ``Basis`` has changed.
     private mutating func updateListNeeds(for capabilities: EndpointCapabilities, at now: Duration) {
         store.state.capabilities = capabilities
         let broker = Circumstances(
-            capabilities: capabilities, long: store.longLists,
+            capabilities: capabilities, longLists: store.longLists,
             shared: survey == nil ? [] : store.shareableLists(in: demand.page.vhost),
             counting: store.counting(for: demand), watched: cluster.watched, precautions: cluster.precautions)
         let newBasis = Basis(
@@ -268,8 +268,8 @@ struct MonitorCore: Sendable {
         let previousBasis = exchange(&basis, with: newBasis)
         guard newBasis != previousBasis else { return }
         listNeeds = demand.needs(broker)
-        store.follow(listNeeds, shared: broker.shared, demand)
-        survey?.meet(capabilities, at: now)
+        store.setSources(from: listNeeds, shared: broker.shared, demand)
+        survey?.recordBroker(capabilities, at: now)
         listNeeds += survey?.listNeeds(broker, vhost: demand.page.vhost, isEarly: newBasis.isEarly) ?? []
     }
 
@@ -287,8 +287,8 @@ struct MonitorCore: Sendable {
     private mutating func reconcileState(at now: Duration) {
         store.reconcileQueues(demand, at: now)
         let askedAt = queuesAskedAt.take() ?? now
-        if let rows = store.queueList.unwatched.take() {
-            cluster.see(rows, askedAt: askedAt, contact, store.state)
+        if let rows = store.queueList.pageForClusterWatch.take() {
+            cluster.recordQueues(rows, askedAt: askedAt, contact, store.state)
             writeCluster(at: now)
         }
         let freshness = store.updateFreshness(from: scheduler, demand, at: now)

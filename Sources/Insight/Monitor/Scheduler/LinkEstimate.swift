@@ -1,5 +1,5 @@
-/// Tells a distant broker from a busy one. Both answer slowly, but only the busy one gets slower when it is asked several
-/// things at once. So a distant broker gets more requests at once, and a busy one fewer.
+/// Tells a distant broker from a busy one. Both answer slowly, but only the busy one gets slower when it is asked
+/// several things at once. So a distant broker gets more requests at once, and a busy one fewer.
 struct LinkEstimate: Sendable {
     /// Two requests at once are needed to notice that a broker has recovered.
     static let concurrencyRange = 2...8

@@ -66,7 +66,7 @@ struct Scheduler: Sendable {
     ///
     /// - Parameter remembered: Queries whose answers are still stored. If one is needed again, it keeps its schedule
     ///   instead of being sent at once.
-    mutating func need(_ needs: [Need], remembering remembered: some Sequence<Query> = [], at now: Duration) {
+    mutating func setNeeds(_ needs: [Need], remembering remembered: some Sequence<Query> = [], at now: Duration) {
         guard needs != self.needs else { return }
         self.needs = needs
         let previousSlots = exchange(&slots, with: [:])

@@ -37,7 +37,7 @@ struct CountedList: Sendable {
             var queue = QueueInfo(vhost: "", name: "")
             do {
                 indices = try indices.filter {
-                    queue.become(entries[$0])
+                    queue.overwrite(with: entries[$0])
                     return try filter.passes(queue, &budget)
                 }
             } catch {

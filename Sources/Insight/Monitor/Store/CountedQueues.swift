@@ -71,11 +71,11 @@ extension QueueInfo {
     /// A queue of which only the counts are known.
     package init(_ entry: QueueCounts.Entry) {
         self.init(vhost: entry.id.vhost, name: entry.id.name)
-        become(entry)
+        overwrite(with: entry)
     }
 
     /// Overwrites a counts-only queue with another entry, so that one value can be reused without allocating.
-    mutating func become(_ entry: QueueCounts.Entry) {
+    mutating func overwrite(with entry: QueueCounts.Entry) {
         self.vhost = entry.id.vhost
         self.name = entry.id.name
         self.type = entry.type

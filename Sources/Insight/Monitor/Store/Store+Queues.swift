@@ -17,7 +17,7 @@ struct QueueList: Sendable {
     /// The answers for single queues that have not reached the page yet.
     var rows = RowsRead()
     /// The queues that were read in full and have not been passed to ``ClusterWatch`` yet.
-    var unwatched: Page<QueueInfo>?
+    var pageForClusterWatch: Page<QueueInfo>?
     /// Why no page can be made of the shared list, such as an invalid expression.
     var filterError: EndpointError?
     /// When each queue was purged, and its count of ready messages then.
@@ -88,7 +88,7 @@ extension Store {
             }
             show(page, for: request, at: now)
         }
-        queueList.unwatched = state.queues.sampledAt == now ? state.queues.value : nil
+        queueList.pageForClusterWatch = state.queues.sampledAt == now ? state.queues.value : nil
     }
 
     /// Shows a page of the stored list. As in RabbitMQ, a page past the end becomes the first page.
@@ -200,7 +200,7 @@ extension Store {
         if !rows.gone.isEmpty { queueList.counted.arrange(demand.page, demand.focus.filter) }
         showCounted(demand)
         let total = state.counted?.counts.entries.count ?? 0
-        queueList.unwatched = Page(
+        queueList.pageForClusterWatch = Page(
             items: queues, page: 1, pageSize: queues.count, filteredCount: total, totalCount: total)
     }
 

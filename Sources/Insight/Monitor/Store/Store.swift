@@ -1,8 +1,8 @@
 import WarrenDiagnosis
 import WarrenManagementModel
 
-/// Keeps the answers as the samples of a ``MonitorState``, with their history. A figure that several answers have is stored
-/// once, from the newest of them.
+/// Keeps the answers as the samples of a ``MonitorState``, with their history. A figure that several answers have is
+/// stored once, from the newest of them.
 struct Store: Sendable {
     /// The last lists across all vhosts. The diagnosis reads them in full, and the panels get the chosen vhost's part.
     struct WholeLists {
@@ -64,7 +64,7 @@ struct Store: Sendable {
 
     /// Sets the source of each sample from the panels' needs, and shows at once what is already stored for the new
     /// demand.
-    mutating func follow(_ needs: [Need], shared: Set<Resource>, _ demand: Demand) {
+    mutating func setSources(from needs: [Need], shared: Set<Resource>, _ demand: Demand) {
         let previouslyShared = exchange(&self.shared, with: shared)
         // These have a source only while there is an object to ask about.
         for resource in [Resource.queue, .detail, .leadership] { sources[resource] = nil }

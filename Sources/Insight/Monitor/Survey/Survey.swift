@@ -49,7 +49,7 @@ struct Survey: Sendable {
     private var tick = PollingLimits.minRemoteListInterval
     private var evaluatedAt = Duration.zero
     /// Whether there are readings that should not wait for the next regular evaluation.
-    private(set) var hasNews = false
+    private(set) var needsEvaluation = false
 
     // What the diagnosis was last told.
     private var traits: BrokerTraits?
@@ -110,14 +110,14 @@ struct Survey: Sendable {
         case .overview: .overview
         case .nodes: .nodes
         case .vhosts: .vhosts
-        case .queues where !broker.long.contains(.queues): .allQueues
+        case .queues where !broker.longLists.contains(.queues): .allQueues
         case .queues where vhost == nil && broker.counting != .off && broker.capabilities.product == .rabbitMQ:
             .counts(vhost: nil)
         case .queues where vhost == nil && broker.counting == .prometheus: .counts(vhost: nil)
-        case .settings where !broker.long.contains(.queues): nil
-        case .exchanges where !broker.long.contains(.exchanges): .exchanges(vhost: nil)
-        case .connections where !broker.long.contains(.connections): .connections(vhost: nil)
-        case .channels where !broker.long.contains(.channels): .channels(vhost: nil)
+        case .settings where !broker.longLists.contains(.queues): nil
+        case .exchanges where !broker.longLists.contains(.exchanges): .exchanges(vhost: nil)
+        case .connections where !broker.longLists.contains(.connections): .connections(vhost: nil)
+        case .channels where !broker.longLists.contains(.channels): .channels(vhost: nil)
         default: .survey(source)
         }
     }
@@ -188,11 +188,11 @@ struct Survey: Sendable {
     private mutating func record(_ reading: Reading, at now: Duration) {
         options.observer?(.record(reading, at: now / .seconds(1)))
         diagnosis.record(reading, at: now / .seconds(1))
-        aftermath.take(reading, at: now / .seconds(1))
+        aftermath.record(reading, at: now / .seconds(1))
         switch reading {
         case .overview, .resources, .logins, .userConnections, .channelCount, .links:
-            if isEarly(at: now) { hasNews = true }
-        default: hasNews = true
+            if isEarly(at: now) { needsEvaluation = true }
+        default: needsEvaluation = true
         }
     }
 
@@ -209,8 +209,8 @@ struct Survey: Sendable {
         recordListChanges(state, scheduler, at: now)
         let nextTick = evaluatedAt.rounded(.down, to: tick) + tick
         let isDue = !state.isPaused && now >= min(nextEvaluation, nextTick)
-        guard hasNews || isDue else { return }
-        hasNews = false
+        guard needsEvaluation || isDue else { return }
+        needsEvaluation = false
         evaluatedAt = now
         options.observer?(.evaluate(at: now / .seconds(1)))
         diagnosis.evaluate(at: now / .seconds(1))
@@ -241,7 +241,7 @@ struct Survey: Sendable {
     }
 
     /// Tells the diagnosis what kind of broker this is. Call this before passing it any list.
-    mutating func meet(_ broker: EndpointCapabilities, at now: Duration) {
+    mutating func recordBroker(_ broker: EndpointCapabilities, at now: Duration) {
         let newTraits = BrokerTraits(broker)
         if newTraits != exchange(&traits, with: newTraits) { record(.broker(newTraits), at: now) }
     }

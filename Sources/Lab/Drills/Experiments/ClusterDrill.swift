@@ -17,7 +17,7 @@ struct ClusterDrill {
         try await bench.check(
             "A classic queue's messages are only on its home node: they are unavailable until that node is back.",
             did:
-                "Had \(Self.count) messages confirmed, \(bench.crashed) the queue's node, published through another one, "
+                "Had \(Self.count) messages confirmed, \(bench.crashVerb) the queue's node, published through another one, "
                 + "and started it again.",
             needs: [.nodes(3), .crashes], isMain: true, checkLossOfHomeNode)
     }
@@ -27,8 +27,8 @@ struct ClusterDrill {
         var table = DrillReport.Table(["declared on"] + nodes.map(\.name))
         var completeAnswers = 0
         for node in nodes {
-            let queue = try await bench.declareQueue("on-\(node.place + 1)", on: node)
-            let next = nodes[(node.place + 1) % nodes.count]
+            let queue = try await bench.declareQueue("on-\(node.index + 1)", on: node)
+            let next = nodes[(node.index + 1) % nodes.count]
             try await bench.publisher(at: next).publishAndWait(0..<Self.count, to: .queue(queue))
             var counts: [Int?] = []
             for other in nodes { counts.append(try await bench.count(queue, at: other)) }

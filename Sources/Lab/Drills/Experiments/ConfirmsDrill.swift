@@ -14,7 +14,7 @@ struct ConfirmsDrill {
             checkConfirmFollowsEnqueue)
         try await bench.check(
             "A persistent message is confirmed only when it is written.",
-            did: "Published with confirms, \(bench.crashed) the queue's node meanwhile, and started it again.",
+            did: "Published with confirms, \(bench.crashVerb) the queue's node meanwhile, and started it again.",
             needs: [.crashes], checkConfirmFollowsWrite)
         try await bench.check(
             "A queue that refuses a message answers with a nack.",
@@ -137,11 +137,11 @@ struct ConfirmsDrill {
         let singleRate = ways[0].rate
         let asynchronousRate = ways[2].rate
         return Outcome(
-            measured: "Asynchronous confirms are \((asynchronousRate / singleRate).rough) times as fast.",
+            measured: "Asynchronous confirms are \((asynchronousRate / singleRate).roundedText) times as fast.",
             figures: Dictionary(uniqueKeysWithValues: ways.map { ("\($0.key)_per_second", $0.rate.whole) }),
             table: DrillReport.Table(
                 ["confirms", "messages/s", "faster by"],
-                rows: ways.map { [$0.title, $0.rate.whole.grouped, "\(($0.rate / singleRate).rough)×"] },
+                rows: ways.map { [$0.title, $0.rate.whole.grouped, "\(($0.rate / singleRate).roundedText)×"] },
                 bars: ways.map(\.rate)))
     }
 }

@@ -14,7 +14,7 @@ struct DurabilityDrill {
         try await bench.check(
             "A message survives a restart if it is persistent and its queue is durable.",
             did:
-                "Had \(Self.count) messages confirmed in each of 8 cases, \(bench.crashed) each given node, and started them again.",
+                "Had \(Self.count) messages confirmed in each of 8 cases, \(bench.crashVerb) each given node, and started them again.",
             needs: [.crashes], isMain: true, checkRestart)
         try await bench.check(
             "A durable queue drops confirmed messages by its own rules, unless a dead-letter queue takes them.",

@@ -24,7 +24,7 @@ struct EndToEndDrill {
         let arguments = FieldTable.quorum(members: nodes.count).with(["x-delivery-limit": .int32(10_000)])
         let queue = try await bench.declareQueue("orders", on: bench.last, arguments)
         let traffic = Traffic(bench, queue: queue, exchange: try await bench.declareExchange("orders", to: [queue]))
-        try await bench.settle()
+        try await bench.pauseBeforeCrashes()
         var crashes = Crashes()
         try await traffic.run(publishers: [bench.first, bench.last], consumers: [nodes[nodes.count / 2], bench.last]) {
             let end = ContinuousClock.now + bench.options.duration

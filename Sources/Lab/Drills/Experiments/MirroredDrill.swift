@@ -14,7 +14,7 @@ struct MirroredDrill {
         try await bench.check(
             "A mirror in sync loses nothing.",
             did: "Mirrored a queue with \(Self.older.grouped) messages, waited until the mirrors had them, added "
-                + "\(Self.newer), and \(bench.crashed) the leader.", needs: Self.needs
+                + "\(Self.newer), and \(bench.crashVerb) the leader.", needs: Self.needs
         ) {
             let (olderLost, newerLost) = try await failOver("synced", ["ha-sync-mode": "automatic"])
             return Outcome(
@@ -71,7 +71,9 @@ struct MirroredDrill {
 
     /// Skips the experiment unless the broker has mirrored queues.
     private func requireMirroring() async throws {
-        let broker = try await bench.manage { endpoint throws(EndpointError) in try await endpoint.capabilities() }
+        let broker = try await bench.askManagementAPI { endpoint throws(EndpointError) in
+            try await endpoint.capabilities()
+        }
         guard broker?.mirrorsQueues == true else {
             throw DrillError.skipped("\(broker?.productTitle ?? "this broker") has no mirrored queues")
         }

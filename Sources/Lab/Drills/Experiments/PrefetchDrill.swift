@@ -92,7 +92,7 @@ struct PrefetchDrill {
 
     /// Measures deliveries per second until the backlog is consumed or the time is up.
     private func rate(of queue: String, backlog: Int, prefetch: Int) async throws -> Double {
-        try await bench.briefly(at: bench.first) { consumer in
+        try await bench.withConnection(to: bench.first) { consumer in
             let begin = ContinuousClock.now
             try await consumer.consume(queue, prefetch: prefetch, acks: .atOnce)
             try await consumer.wait(for: "deliveries") { seen in
@@ -120,7 +120,7 @@ struct PrefetchDrill {
             let expectedCount = prefetch == 0 ? count : prefetch
             heldCounts.append(try await held(by: consumer, of: queue, atLeast: expectedCount).count)
         }
-        let megabytes = heldCounts.map { (Double($0 * bytes) / 1e6).rough }
+        let megabytes = heldCounts.map { (Double($0 * bytes) / 1e6).roundedText }
         return Outcome(
             holds: heldCounts == [100, count],
             "Its client had to keep \(megabytes[0]) MB of bodies with a prefetch, and \(megabytes[1]) MB without.",

@@ -15,16 +15,16 @@ struct QuorumDrill {
     func run() async throws {
         try await bench.check(
             "When the leader dies, another member takes over, and nothing confirmed is lost.",
-            did: "Published with confirms through another node, and \(bench.crashed) the leader.", needs: Self.needs,
+            did: "Published with confirms through another node, and \(bench.crashVerb) the leader.", needs: Self.needs,
             isMain: true, checkLeaderCrash)
         try await bench.check(
             "With a minority of its members down, the queue stays available.",
-            did: "First \(bench.crashed) as many members as the queue can spare, then published and consumed.",
+            did: "First \(bench.crashVerb) as many members as the queue can spare, then published and consumed.",
             needs: Self.needs, checkMinorityDown)
         try await bench.check(
             "With a majority down it stops: it confirms nothing, and loses nothing.",
             did:
-                "Had \(Self.count) messages confirmed, \(bench.crashed) a majority, published 100 more, and started the "
+                "Had \(Self.count) messages confirmed, \(bench.crashVerb) a majority, published 100 more, and started the "
                 + "nodes again.", needs: Self.needs, checkMajorityDown)
         try await bench.check(
             "A message that crashes its consumers is dropped at the delivery limit, unless it is dead-lettered.",
@@ -45,7 +45,7 @@ struct QuorumDrill {
     /// as soon as a majority is online.
     private func declareWithAllMembers(_ name: String) async throws -> (queue: String, leader: DrillNode) {
         let (queue, leader) = try await declare(name)
-        try await bench.settle()
+        try await bench.pauseBeforeCrashes()
         guard !bench.target.management.isEmpty else { return (queue, leader) }
         let members = try await bench.wait(for: "the members of the queue") {
             let onlineMembers = try await bench.describe(queue)?.online

@@ -27,7 +27,7 @@ struct TransactionsDrill {
             checkFullQueue)
         try await bench.check(
             "A crash during a commit leaves all or nothing.",
-            did: "Committed to three queues without a pause, and \(bench.crashed) the client's node, up to "
+            did: "Committed to three queues without a pause, and \(bench.crashVerb) the client's node, up to "
                 + "\(Self.crashes) times.",
             needs: [.crashes], checkCrashDuringCommit)
         try await bench.check(
@@ -220,8 +220,8 @@ struct TransactionsDrill {
         for size in [1, 10, 100, 1000] {
             let transactionRate = try await bench.rate { $0.transactionSize = size }
             let batchRate = try await bench.rate(confirmingBatchesOf: size)
-            let batchRatio = "\((batchRate / transactionRate).rough)×"
-            let asyncRatio = "\((asynchronousRate / transactionRate).rough)×"
+            let batchRatio = "\((batchRate / transactionRate).roundedText)×"
+            let asyncRatio = "\((asynchronousRate / transactionRate).roundedText)×"
             table.rows.append([
                 size.grouped, transactionRate.whole.grouped, batchRate.whole.grouped, batchRatio, asyncRatio,
             ])

@@ -221,7 +221,7 @@ private final class ProbeRun: Sendable {
         // Publishes one message and schedules itself again.
         @Sendable func beat(_ channel: ClientChannel) {
             guard !tally.value.isOver else { return }
-            channel.onBeat(of: ProbeReading.interval, beat)
+            channel.onLoop(atNextMultipleOf: ProbeReading.interval, beat)
             guard tally.value.unconfirmed.count < Self.maxUnconfirmed, channel.isWritable else { return }
             let number = ledger.withLock { $0.publish() }
             tally.value.recordPublish(number)

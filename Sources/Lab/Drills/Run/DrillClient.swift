@@ -60,7 +60,7 @@ final class DrillClient: Sendable {
     }
 
     /// How long a broker may take to reply to a method: half of a step's time limit, so that a second attempt fits.
-    static let replyLimit = DrillRun.patience / 2
+    static let replyLimit = DrillRun.stepTimeout / 2
 
     let node: DrillNode
     private let seen = Mutex(Seen())
@@ -143,7 +143,7 @@ final class DrillClient: Sendable {
     /// Waits until `condition` returns true.
     /// - Throws: The channel's error if it ends first, `DrillError.late` after `limit`, or `DrillError.setup` if the
     ///   broker blocks publishers.
-    func wait(for what: String, within limit: Duration = DrillRun.patience, until condition: (Seen) -> Bool)
+    func wait(for what: String, within limit: Duration = DrillRun.stepTimeout, until condition: (Seen) -> Bool)
         async throws
     {
         let deadline = ContinuousClock.now + limit

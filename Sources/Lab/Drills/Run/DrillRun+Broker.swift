@@ -51,7 +51,7 @@ extension DrillRun {
     /// client errors count as "not yet".
     @discardableResult
     func wait<Value>(
-        for what: String, within limit: Duration = DrillRun.patience, _ poll: () async throws -> Value?
+        for what: String, within limit: Duration = DrillRun.stepTimeout, _ poll: () async throws -> Value?
     ) async throws -> Value {
         let deadline = ContinuousClock.now + limit
         var reason = ""
@@ -72,7 +72,7 @@ extension DrillRun {
     }
 
     /// Runs `work` on a new connection, and closes the connection afterwards.
-    func briefly<Value>(at node: DrillNode, _ work: (DrillClient) async throws -> Value) async throws -> Value {
+    func withConnection<Value>(to node: DrillNode, _ work: (DrillClient) async throws -> Value) async throws -> Value {
         let client = try await connect(to: node)
         do {
             let value = try await work(client)
@@ -99,7 +99,7 @@ extension DrillRun {
         arguments["x-expires"] = arguments["x-expires"] ?? .int32(Self.queueExpiryMilliseconds)
         let method = QueueDeclare(queue: queue, durable: isDurable, autoDelete: isAutoDelete, arguments: arguments)
         do {
-            _ = try await briefly(at: node) { try await $0.call(method) }
+            _ = try await withConnection(to: node) { try await $0.call(method) }
         } catch ClientError.refused(let code, let text) {
             // The broker refused, so there is no queue to delete at the end.
             state.withLock { $0.queues.removeAll { $0 == queue } }
@@ -112,7 +112,7 @@ extension DrillRun {
     func declareExchange(_ name: String, to queues: [String], isDurable: Bool = true) async throws -> String {
         let exchange = prefix + name
         state.withLock { $0.exchanges.append(exchange) }
-        try await briefly(at: first) { client in
+        try await withConnection(to: first) { client in
             try await client.call(ExchangeDeclare(exchange: exchange, type: "fanout", durable: isDurable))
             for queue in queues { try await client.call(QueueBind(queue: queue, exchange: exchange)) }
         }
@@ -127,7 +127,7 @@ extension DrillRun {
             priority: Self.basePolicyPriority + start.count, definition: definition)
         state.withLock { $0.policies.append(policy.name) }
         do {
-            try await manage { endpoint throws(EndpointError) in try await endpoint.setPolicy(policy) }
+            try await askManagementAPI { endpoint throws(EndpointError) in try await endpoint.setPolicy(policy) }
         } catch let error as EndpointError where error.isRefusal {
             state.withLock { $0.policies.removeAll { $0 == policy.name } }
             throw error
@@ -138,7 +138,7 @@ extension DrillRun {
     /// message loss, and their dead-letter exchanges would put the drill's messages into the user's queues.
     func shieldFromPolicies() async throws {
         guard !target.management.isEmpty else { return }
-        let policies = try await manage { endpoint throws(EndpointError) in
+        let policies = try await askManagementAPI { endpoint throws(EndpointError) in
             try await endpoint.allPolicies(vhost: vhost)
         }
         state.withLock { $0.operatorPolicies = policies?.filter(\.isOperator) ?? [] }
@@ -166,14 +166,14 @@ extension DrillRun {
         let (queues, exchanges, policies) = state.withLock { ($0.queues, $0.exchanges, $0.policies) }
         if !queues.isEmpty || !exchanges.isEmpty {
             try await wait(for: "their deletion") {
-                try await briefly(at: running.first ?? first) { client in
+                try await withConnection(to: running.first ?? first) { client in
                     for exchange in exchanges { try await client.call(ExchangeDelete(exchange: exchange)) }
                     for queue in queues { try await client.call(QueueDelete(queue: queue)) }
                 }
             }
         }
         for policy in policies {
-            _ = try await manage { endpoint throws(EndpointError) in
+            _ = try await askManagementAPI { endpoint throws(EndpointError) in
                 try await endpoint.clearPolicy(vhost: vhost, name: policy)
             }
         }
@@ -184,7 +184,7 @@ extension DrillRun {
     /// The number of ready messages in a queue; nil if the broker answers 404.
     func count(_ queue: String, at node: DrillNode) async throws -> Int? {
         do {
-            return try await briefly(at: node) { try await $0.count(queue) }
+            return try await withConnection(to: node) { try await $0.count(queue) }
         } catch ClientError.refused(code: 404, _) {
             return nil
         }
@@ -208,7 +208,7 @@ extension DrillRun {
     func drain(_ queue: String, at node: DrillNode) async throws -> [Int] {
         var numbers: [Int] = []
         try await wait(for: "the messages of a queue") {
-            try await briefly(at: node) { client -> Bool? in
+            try await withConnection(to: node) { client -> Bool? in
                 guard let marker = try await publishMarker(to: queue, with: client) else { return nil }
                 try await client.consume(queue, prefetch: 1000, acks: .atOnce)
                 while true {
@@ -237,7 +237,9 @@ extension DrillRun {
 
     /// A queue as the management API describes it; nil if it does not know the queue.
     func describe(_ queue: String) async throws -> QueueInfo? {
-        try await manage { endpoint throws(EndpointError) in try await endpoint.queue(vhost: vhost, name: queue) }
+        try await askManagementAPI { endpoint throws(EndpointError) in
+            try await endpoint.queue(vhost: vhost, name: queue)
+        }
     }
 
     /// Returns a queue's home node or leader. Without the management API it returns the node through which the queue
@@ -255,7 +257,9 @@ extension DrillRun {
 
     /// Sends a request to each management API in turn until one answers. Returns nil if the answer is "not found".
     @discardableResult
-    func manage<Value>(_ ask: (DrillTarget.Endpoint) async throws(EndpointError) -> Value) async throws -> Value? {
+    func askManagementAPI<Value>(_ ask: (DrillTarget.Endpoint) async throws(EndpointError) -> Value) async throws
+        -> Value?
+    {
         var failure: any Error = DrillError.skipped("it requires the management API")
         for endpoint in target.management {
             do throws(EndpointError) {
@@ -273,14 +277,14 @@ extension DrillRun {
     // MARK: Crashes
 
     /// The words that a report uses for crashing a node, as in "crashed the leader" or "cut the power of the leader".
-    var crashed: String { target.control?.cutsPower == true ? "cut the power of" : "crashed" }
+    var crashVerb: String { target.control?.cutsPower == true ? "cut the power of" : "crashed" }
 
     /// The nodes that are up.
     var running: [DrillNode] { state.withLock { state in state.nodes.filter { !state.down.contains($0) } } }
 
     /// Pauses before a crash experiment on a broker other than Warren, because the drills' claims are about a broker in
     /// steady use.
-    func settle() async throws {
+    func pauseBeforeCrashes() async throws {
         if product != "Warren", target.control != nil { try await Task.sleep(for: Self.settlingTime) }
     }
 
@@ -329,7 +333,7 @@ extension DrillRun {
     private func waitUntilStarted(_ node: DrillNode) async throws {
         do {
             try await wait(for: "\(node.name) to start", within: Self.nodeStartTimeout) {
-                try await briefly(at: node) { _ in true }
+                try await withConnection(to: node) { _ in true }
             }
         } catch let error as DrillError {
             throw DrillError.setup("\(error)")

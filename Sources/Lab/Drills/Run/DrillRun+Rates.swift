@@ -37,7 +37,7 @@ extension Double {
     var whole: Int { isFinite ? Int(min(max(rounded(), -1e15), 1e15)) : 0 }
 
     /// The number as text, with one decimal place if it is below 10 and none otherwise: "0.4", "1,250".
-    var rough: String {
+    var roundedText: String {
         let tenths = (self * 10).whole
         return tenths < 100 ? "\(tenths / 10).\(tenths % 10)" : whole.grouped
     }
@@ -47,7 +47,9 @@ extension Duration {
     var milliseconds: Double { self / .milliseconds(1) }
 
     /// The duration as text for a report: "0.4 ms", "84 ms", "2.5 s".
-    var words: String { milliseconds < 1000 ? "\(milliseconds.rough) ms" : "\((milliseconds / 1000).rough) s" }
+    var words: String {
+        milliseconds < 1000 ? "\(milliseconds.roundedText) ms" : "\((milliseconds / 1000).roundedText) s"
+    }
 }
 
 extension String {

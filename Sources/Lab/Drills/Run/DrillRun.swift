@@ -67,7 +67,7 @@ final class DrillRun: Sendable {
     }
 
     /// The default time limit for one step of an experiment. It is long enough for a broker to recover from a crash.
-    static let patience = Duration.seconds(60)
+    static let stepTimeout = Duration.seconds(60)
 
     let target: DrillTarget
     let options: DrillOptions
@@ -172,8 +172,8 @@ final class DrillRun: Sendable {
     /// Connects to every address and records its node. Throws if two addresses lead to the same node.
     private func identifyNodes() async throws {
         for (place, uri) in target.nodes.enumerated() {
-            let client = try await connect(to: DrillNode(place: place, name: "\(uri)", uri: uri))
-            let node = DrillNode(place: place, name: try await name(of: client) ?? "\(uri)", uri: uri)
+            let client = try await connect(to: DrillNode(index: place, name: "\(uri)", uri: uri))
+            let node = DrillNode(index: place, name: try await name(of: client) ?? "\(uri)", uri: uri)
             if let duplicate = nodes.first(where: { $0.name == node.name }) {
                 throw DrillError.setup(
                     "\(duplicate.uri) and \(uri) lead to the same node; give each node's own address once")
@@ -198,7 +198,7 @@ final class DrillRun: Sendable {
     /// Throws if a resource alarm is in effect. A broker reports one only to publishers, so this publishes an
     /// unroutable message.
     private func checkForAlarm() async throws {
-        _ = try await briefly(at: first) { client in
+        _ = try await withConnection(to: first) { client in
             try await client.selectConfirms()
             return try await client.publishAndWait([0], to: .queue(prefix))
         }
@@ -208,7 +208,7 @@ final class DrillRun: Sendable {
     /// asks the management API where the queue is.
     private func name(of client: DrillClient) async throws -> String? {
         guard !target.management.isEmpty else { return nil }
-        let queue = prefix + "node-\(client.node.place)"
+        let queue = prefix + "node-\(client.node.index)"
         try await client.call(QueueDeclare(queue: queue, exclusive: true, arguments: .classic))
         do {
             return try await wait(for: "a queue", within: .seconds(10)) { try await self.describe(queue) }.node

@@ -29,7 +29,7 @@ package struct DrillTarget: Sendable {
 /// A node of a ``DrillTarget``.
 package struct DrillNode: Hashable, Sendable {
     /// Its index among the target's nodes, from 0.
-    package let place: Int
+    package let index: Int
     /// The node's name in the management API, such as rabbit@mq-1, or "HOST:PORT" if that API is not available.
     package let name: String
     /// Its AMQP address.

@@ -116,7 +116,7 @@ final class Traffic: Sendable {
     private func waitWhileDelivering() async throws {
         var lastDelivered = -1
         var lastProgress = ContinuousClock.now
-        while .now - lastProgress < DrillRun.patience / 2 {
+        while .now - lastProgress < DrillRun.stepTimeout / 2 {
             let (delivered, sent) = state.withLock { ($0.delivered, $0.sent) }
             if delivered == sent { return }
             if delivered != lastDelivered {
@@ -129,7 +129,7 @@ final class Traffic: Sendable {
 
     private func keepConnected(from node: DrillNode, _ work: (DrillNode) async throws -> Void) async {
         let nodes = bench.nodes
-        var place = node.place
+        var place = node.index
         while !Task.isCancelled {
             do {
                 try await work(nodes[place % nodes.count])
@@ -145,7 +145,7 @@ final class Traffic: Sendable {
         var inFlight: Set<Int> = []
         // Leave the unconfirmed messages for the next connection to resend.
         defer { state.withLock { $0.unconfirmed += inFlight.sorted() } }
-        try await bench.briefly(at: node) { client in
+        try await bench.withConnection(to: node) { client in
             try await client.selectConfirms()
             var answeredAt = ContinuousClock.now
             while true {
@@ -182,7 +182,7 @@ final class Traffic: Sendable {
     }
 
     private func consume(at node: DrillNode) async throws {
-        try await bench.briefly(at: node) { client in
+        try await bench.withConnection(to: node) { client in
             try await client.consume(queue, prefetch: Self.prefetch, acks: .byHand)
             while true {
                 let deliveries = try await client.takeDeliveries(waitingFor: "a delivery")

@@ -57,7 +57,7 @@ struct DeliveryAudit: Sendable {
     var counts: Counts { ledgers.reduce(Counts()) { $0 + $1.counts } }
 
     /// The number of confirmed messages that are neither delivered nor counted as lost yet.
-    var awaited: Int { ledgers.reduce(0) { $0 + $1.awaited } }
+    var undeliveredCount: Int { ledgers.reduce(0) { $0 + $1.undeliveredCount } }
 
     // MARK: Publishers
 
@@ -100,7 +100,7 @@ struct DeliveryAudit: Sendable {
 
     /// The user deleted or purged the queue: its messages will not be delivered, and do not count as lost.
     mutating func queueEmptied() {
-        for index in ledgers.indices { ledgers[index].excuse() }
+        for index in ledgers.indices { ledgers[index].stopExpectingDeliveries() }
     }
 
     // MARK: Losses

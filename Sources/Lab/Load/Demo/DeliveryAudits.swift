@@ -26,7 +26,7 @@ final class DeliveryAudits: Sendable {
     }
 
     /// Changes the audit of a queue, if it has one.
-    func write<Value: Sendable>(_ queue: String, _ entry: (inout DeliveryAudit) -> Value) -> Value? {
+    func updateAudit<Value: Sendable>(of queue: String, _ entry: (inout DeliveryAudit) -> Value) -> Value? {
         audits.withLock { audits in
             // Change the audit in place. Otherwise every call would copy it.
             audits.index(forKey: queue).map { entry(&audits.values[$0]) }
@@ -58,7 +58,7 @@ final class DeliveryAudits: Sendable {
     func counts(of queue: String) -> DeliveryAudit.Counts? { audits.withLock { $0[queue]?.counts } }
 
     /// The number of confirmed messages that are neither delivered nor counted as lost yet.
-    var awaited: Int { audits.withLock { audits in audits.values.reduce(0) { $0 + $1.awaited } } }  // order-free: a sum
+    var undeliveredCount: Int { audits.withLock { audits in audits.values.reduce(0) { $0 + $1.undeliveredCount } } }  // order-free: a sum
 }
 
 /// A clock that advances only while the process runs. Nothing can be delivered while the user has suspended the process

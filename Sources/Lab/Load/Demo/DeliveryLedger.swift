@@ -43,7 +43,7 @@ struct DeliveryLedger: Sendable {
     private var nextNumber: UInt64 { firstNumber + UInt64(entries.count) }
 
     /// The number of confirmed messages that are neither delivered nor counted as lost yet.
-    private(set) var awaited = 0
+    private(set) var undeliveredCount = 0
 
     mutating func publish() -> UInt64 {
         if entries.count == maxEntries { forgetOldest() }
@@ -54,7 +54,7 @@ struct DeliveryLedger: Sendable {
     /// Stops checking the oldest message.
     private mutating func forgetOldest() {
         let oldest = entries.removeFirst()
-        if oldest.outcome == .confirmed, !oldest.isDelivered { awaited -= 1 }
+        if oldest.outcome == .confirmed, !oldest.isDelivered { undeliveredCount -= 1 }
         lastForgottenNumber = firstNumber
         firstNumber += 1
         firstUnanswered = max(firstUnanswered, firstNumber)
@@ -72,7 +72,7 @@ struct DeliveryLedger: Sendable {
             counts.confirmed += 1
             latestConfirmed = max(latestConfirmed, number)
             if entries[offset: index].isDelivered { break }
-            if number < firstExpectedNumber { entries[offset: index].outcome = .unknown } else { awaited += 1 }
+            if number < firstExpectedNumber { entries[offset: index].outcome = .unknown } else { undeliveredCount += 1 }
         case .refused: counts.refused += 1
         case .unknown: counts.unknown += 1
         case .none: break
@@ -107,7 +107,7 @@ struct DeliveryLedger: Sendable {
             return
         }
         entries[offset: index].isDelivered = true
-        if entries[offset: index].outcome == .confirmed { awaited -= 1 }
+        if entries[offset: index].outcome == .confirmed { undeliveredCount -= 1 }
         if index == 0 { retireFinishedEntries() }
     }
 
@@ -166,17 +166,17 @@ struct DeliveryLedger: Sendable {
             let isOverdueAfterSilence = waited(lastDeliveryTime) >= afterSilence && silenceCounts
             guard isOverdueAfterGap || isOverdueAfterSilence else { return }
             counts.lost += 1
-            awaited -= 1
+            undeliveredCount -= 1
             retireFirst(isLost: true)
             retireFinishedEntries()
         }
     }
 
     /// Stops expecting the undelivered messages, including those that are not confirmed yet.
-    mutating func excuse() {
+    mutating func stopExpectingDeliveries() {
         firstExpectedNumber = nextNumber
         for index in 0..<entries.count where entries[offset: index].outcome == .confirmed {
-            if !entries[offset: index].isDelivered { awaited -= 1 }
+            if !entries[offset: index].isDelivered { undeliveredCount -= 1 }
             entries[offset: index].outcome = .unknown
         }
         retireFinishedEntries()

@@ -33,8 +33,8 @@ struct DemoConsumer: Sendable {
         let prefetch = if case .stuck(let held)? = repairs.trouble(of: flow) { held } else { flow.prefetch }
         if prefetch > 0 { try await channel.call(BasicQos(prefetchCount: prefetch)) }
         try await subscribe(on: channel)
-        _ = ledger.write(flow.queue) { $0.attached(at: DeliveryAudits.now) }
-        defer { _ = ledger.write(flow.queue) { $0.detached(at: DeliveryAudits.now) } }
+        _ = ledger.updateAudit(of: flow.queue) { $0.attached(at: DeliveryAudits.now) }
+        defer { _ = ledger.updateAudit(of: flow.queue) { $0.detached(at: DeliveryAudits.now) } }
         channel.onLoop { unacked.value.tick($0) }
         do {
             try await ending.wait()
@@ -53,7 +53,7 @@ struct DemoConsumer: Sendable {
     /// Starts consuming, and first declares the queue again if the user has deleted it.
     private func subscribe(on channel: ClientChannel) async throws {
         if queueState.isDeleted.load(ordering: .relaxed) {
-            _ = ledger.write(flow.queue) { $0.queueEmptied() }
+            _ = ledger.updateAudit(of: flow.queue) { $0.queueEmptied() }
             try await topology.declare(flow, on: channel)
             queueState.isDeleted.store(false, ordering: .relaxed)
         }
@@ -126,7 +126,7 @@ struct DemoConsumer: Sendable {
             guard let message = DemoMessage(delivery.body), message.mark == mark else { return nil }
             // A dead letter that the user has sent back is not a duplicate.
             let isSentBack = delivery.message.wasDeadLettered
-            _ = ledger.write(flow.queue) {
+            _ = ledger.updateAudit(of: flow.queue) {
                 $0.received(
                     message.number, from: message.publisher, isRedelivered: delivery.isRedelivered || isSentBack,
                     at: DeliveryAudits.now)
@@ -152,7 +152,7 @@ struct DemoConsumer: Sendable {
             }
             dueCount = heldTags.count
             let unacked = NIOLoopBound(self, eventLoop: eventLoop)
-            channel.onBeat(of: DemoBeat.calm) { unacked.value.tick($0) }
+            channel.onLoop(atNextMultipleOf: DemoBeat.calm) { unacked.value.tick($0) }
         }
     }
 }

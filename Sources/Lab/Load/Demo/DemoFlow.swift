@@ -92,13 +92,13 @@ struct DemoFlow: Sendable {
     ]
 
     /// The exchanges besides the default one: name and type.
-    static let exchanges = [("orders", "topic"), ("orders.dlx", "fanout"), (unheard.exchange, "fanout")]
+    static let exchanges = [("orders", "topic"), ("orders.dlx", "fanout"), (unroutable.exchange, "fanout")]
     /// Bindings: exchange, key, queue.
     static let bindings = [
         ("orders", "*.eu.#", "orders.eu"), ("orders", "*.us.#", "orders.us"), ("orders.dlx", "", "orders.eu.dlq"),
     ]
     /// A service that publishes without confirms to an exchange without bindings.
-    static let unheard = (service: DemoService("audit-log", node: 1), exchange: "audit", perSecond: 12.0)
+    static let unroutable = (service: DemoService("audit-log", node: 1), exchange: "audit", perSecond: 12.0)
 }
 
 /// A client of the demo, with a connection of its own.

@@ -27,7 +27,7 @@ struct DemoLine: Sendable {
 
     /// Opens channels and uses them until the task is cancelled. `use` receives each channel, its event loop, and an
     /// `Ending` to wait for. When it returns or throws, it is called again with a new channel.
-    func keep(_ use: Work) async {
+    func runRepeatedly(_ use: Work) async {
         await run { channel, eventLoop, ending in
             try await use(channel, eventLoop, ending)
             return false  // Another channel is always needed.

@@ -20,7 +20,7 @@ struct DemoPublisher: Sendable {
     /// - Throws: The error that ended the channel.
     func run(_ channel: ClientChannel, on eventLoop: any EventLoop, _ ending: DemoLine.Ending) async throws {
         let session = NIOLoopBoundBox.makeBoxSendingValue(Session(self, on: eventLoop), eventLoop: eventLoop)
-        defer { _ = ledger.write(flow.queue) { $0.disconnected(publisher) } }
+        defer { _ = ledger.updateAudit(of: flow.queue) { $0.disconnected(publisher) } }
         channel.onLoop { session.value.attach(to: $0) }
         switch flow.safety {
         case .confirms: try await channel.call(ConfirmSelect())
@@ -105,7 +105,7 @@ struct DemoPublisher: Sendable {
             let due = pace.due(at: DeliveryAudits.now, slowdown: beat.slowdown)
             if !isCommitting { publish(due, channel) }
             let session = NIOLoopBound(self, eventLoop: eventLoop)
-            channel.onBeat(of: interval) { session.value.tick($0) }
+            channel.onLoop(atNextMultipleOf: interval) { session.value.tick($0) }
         }
 
         /// The time between two ticks. Transactions ignore the short interval that is used while the timeline is shown,
@@ -118,7 +118,7 @@ struct DemoPublisher: Sendable {
             var lastNumber: UInt64?
             for _ in 0..<min(dueCount, Int(freeSlots)) where channel.isWritable {
                 lastPublishedTag += 1
-                let number = ledger.write(flow.queue) { $0.published(by: publisher) } ?? lastPublishedTag
+                let number = ledger.updateAudit(of: flow.queue) { $0.published(by: publisher) } ?? lastPublishedTag
                 if numberOffset == nil { numberOffset = number - 1 }
                 send(number, on: channel)
                 if flow.safety == .confirms, timedPublish == nil { timedPublish = (lastPublishedTag, .now) }
@@ -152,7 +152,7 @@ struct DemoPublisher: Sendable {
         }
 
         private func settle(through number: UInt64, isConfirmed: Bool) {
-            _ = ledger.write(flow.queue) {
+            _ = ledger.updateAudit(of: flow.queue) {
                 $0.settled(through: number, by: publisher, isConfirmed: isConfirmed, at: DeliveryAudits.now)
             }
         }
@@ -170,7 +170,7 @@ struct DemoPublisher: Sendable {
             } else {
                 settledOutOfOrder.insert(tag)
                 while settledOutOfOrder.remove(lastSettledTag + 1) != nil { lastSettledTag += 1 }
-                _ = ledger.write(flow.queue) {
+                _ = ledger.updateAudit(of: flow.queue) {
                     $0.settled(numberOffset + tag, by: publisher, isConfirmed: isAck, at: DeliveryAudits.now)
                 }
             }
@@ -180,7 +180,7 @@ struct DemoPublisher: Sendable {
         /// that a queue has it.
         private func handleReturn(_ body: UnsafeRawBufferPointer) {
             guard let message = DemoMessage(body), message.mark == mark else { return }
-            _ = ledger.write(flow.queue) {
+            _ = ledger.updateAudit(of: flow.queue) {
                 $0.settled(message.number, by: publisher, isConfirmed: false, at: DeliveryAudits.now)
             }
         }

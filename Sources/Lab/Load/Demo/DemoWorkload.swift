@@ -53,7 +53,7 @@ package struct DemoWorkload: Sendable {
     /// Reports that the user has purged a queue. The purged messages do not count as lost. If the queue's consumer is
     /// slow, it works at full speed from now on.
     package func purged(_ queue: String) {
-        _ = ledger.write(queue) { $0.queueEmptied() }
+        _ = ledger.updateAudit(of: queue) { $0.queueEmptied() }
         if let flow = DemoFlow.all.first(where: { $0.queue == queue }), case .slow? = flow.trouble {
             repairs.repair(flow)
         }
@@ -120,7 +120,7 @@ package struct DemoWorkload: Sendable {
                     // For a conversion, consumers stop later than publishers, so that a full queue drains a little.
                     tasks.addTask {
                         await serve(flow, stoppingAfter: .seconds(1)) {
-                            await line(service, topology.group).keep(consumer.run)
+                            await line(service, topology.group).runRepeatedly(consumer.run)
                         }
                     }
                 }
@@ -142,11 +142,13 @@ package struct DemoWorkload: Sendable {
                 for (number, service) in flow.publishers.enumerated() {
                     let publisher = DemoPublisher(flow: flow, publisher: number, rate: rate, ledger: ledger, beat: beat)
                     tasks.addTask {
-                        await serve(flow, stoppingAfter: .zero) { await line(service, group).keep(publisher.run) }
+                        await serve(flow, stoppingAfter: .zero) {
+                            await line(service, group).runRepeatedly(publisher.run)
+                        }
                     }
                 }
             }
-            tasks.addTask { await line(DemoFlow.unheard.service, group).keep(publishUnroutable) }
+            tasks.addTask { await line(DemoFlow.unroutable.service, group).runRepeatedly(publishUnroutable) }
             tasks.addTask { await beat.adapt() }
         }
     }
@@ -179,11 +181,11 @@ package struct DemoWorkload: Sendable {
     @Sendable
     private func publishUnroutable(_ channel: ClientChannel, _: any EventLoop, _ ending: DemoLine.Ending) async throws {
         let template = PublishTemplate(
-            exchange: DemoFlow.unheard.exchange, routingKey: "",
-            properties: DemoDocument.properties(of: DemoFlow.unheard.service))
+            exchange: DemoFlow.unroutable.exchange, routingKey: "",
+            properties: DemoDocument.properties(of: DemoFlow.unroutable.service))
         let bodies = DemoDocument.login.bodies()
         let ticking = Task {
-            var pace = DemoPace(perSecond: DemoFlow.unheard.perSecond)
+            var pace = DemoPace(perSecond: DemoFlow.unroutable.perSecond)
             while !Task.isCancelled {
                 let count = pace.due(at: DeliveryAudits.now, slowdown: beat.slowdown)
                 channel.onLoop { channel in
@@ -202,7 +204,7 @@ package struct DemoWorkload: Sendable {
     private func drain(for span: Duration) async {
         let end = ContinuousClock.now + span
         // Also wait for messages that were counted as lost, because they may only be late.
-        while ledger.awaited + ledger.counts.lost > 0, ContinuousClock.now < end, !Task.isCancelled {
+        while ledger.undeliveredCount + ledger.counts.lost > 0, ContinuousClock.now < end, !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(20))
         }
         ledger.close()

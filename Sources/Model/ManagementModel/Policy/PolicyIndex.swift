@@ -16,7 +16,7 @@ package final class PolicyIndex {
     package let topPriority: [ExactName: Int]
     /// The policies that the index ignores, because Warren cannot compile their patterns or matching exceeded its step
     /// limit. Lookups can add to this list, so read it after the last lookup.
-    package private(set) var leftOut: [(policy: PolicyInfo, cause: String)] = []
+    package private(set) var ignoredPolicies: [(policy: PolicyInfo, cause: String)] = []
     private let byName: [ObjectID: PolicyInfo]
     private var rankings: [Group: PolicyRanking<PolicyInfo>] = [:]
     private var budget = Pattern.Budget()
@@ -39,7 +39,7 @@ package final class PolicyIndex {
     }
 
     private func leaveOut(_ policy: PolicyInfo, _ cause: String) {
-        leftOut.append((policy, cause))
+        ignoredPolicies.append((policy, cause))
         rankings[Group(vhost: policy.vhost, isOperator: policy.isOperator)]?.remove(policy.name)
     }
 
@@ -62,11 +62,12 @@ package final class PolicyIndex {
         queue.effectivePolicyDefinition ?? definition(of: queue, whosePolicyIs: queue.policy)
     }
 
-    /// Like ``definition(of:)``, but assumes that every operator policy in ``leftOut`` applies to the queue too.
+    /// Like ``definition(of:)``, but assumes that every operator policy in ``ignoredPolicies`` applies to the queue
+    /// too.
     package func strictestDefinition(of queue: QueueInfo) -> [String: JSONValue] {
         let knownSettings = definition(of: queue)
         guard queue.effectivePolicyDefinition == nil else { return knownSettings }
-        let possibleOperatorPolicies = leftOut.map(\.policy).filter {
+        let possibleOperatorPolicies = ignoredPolicies.map(\.policy).filter {
             $0.isOperator && $0.vhost.exact == queue.vhost.exact && $0.targets(queue.type ?? .classic)
         }
         return possibleOperatorPolicies.reduce(knownSettings) { settings, policy in

@@ -208,7 +208,7 @@ package struct Conversion {
                 consumers > 0
                 ? "it has \(consumers.counting("consumer"))"
                 : "a client holds \(unacked.counting("unacknowledged message"))"
-            let reason = clients.words ?? reasonFromCounts
+            let reason = clients.summary ?? reasonFromCounts
             guard .now < deadline else { throw .conversion("stop its clients first: \(reason)") }
             var tally = MoveTally()
             tally.waitsFor = "its clients must stop: \(reason)"
@@ -223,7 +223,7 @@ package struct Conversion {
         let deadline = ContinuousClock.now + Self.patience
         while try await lock.count(id.name).consumers > 0 {
             guard .now < deadline else {
-                let clients = try await QueueClients.read(id, at: endpoint).words
+                let clients = try await QueueClients.read(id, at: endpoint).summary
                 throw .conversion("\(id.name) is in use" + (clients.map { ": \($0)" } ?? ""))
             }
             try await sleep(Self.pollInterval)
@@ -381,7 +381,7 @@ package struct Conversion {
         // The result reports the caveats, so leave them out of the error text below.
         tally.caveats = MoveCaveats()
         guard !Task.isCancelled else { throw .cancelled }
-        guard tally.isComplete else { throw .conversion(tally.words(order)) }
+        guard tally.isComplete else { throw .conversion(tally.summary(for: order)) }
         return tally.moved
     }
 

@@ -106,7 +106,7 @@ package struct ConversionPlan: Sendable {
     }
 
     private mutating func warnOfClients(at endpoint: any Inspecting) async throws(EndpointError) {
-        guard stage == .notBegun, let clients = try await QueueClients.read(names.queue, at: endpoint).words else {
+        guard stage == .notBegun, let clients = try await QueueClients.read(names.queue, at: endpoint).summary else {
             return
         }
         warnings.insert("Stop its clients first; Warren closes none of them: \(clients).", at: 0)
@@ -230,7 +230,7 @@ package struct ConversionPlan: Sendable {
             let isUnlimited = value == -1
             return limitKeys.contains(key) && !isUnlimited
         }
-        if let unmatchable = policies.leftOut.first {
+        if let unmatchable = policies.ignoredPolicies.first {
             return "Warren cannot tell whether the policy \(unmatchable.policy.name) would apply: \(unmatchable.cause)"
         }
         guard !unsafeSettings.isEmpty else { return nil }

@@ -40,7 +40,7 @@ struct QueueClients {
     }
 
     /// The clients as text, such as "it is consumed by …"; nil if the queue has none.
-    var words: String? {
+    var summary: String? {
         func names(_ clients: [String]) -> String { Figures.some(Set(clients).sorted()) }
         let parts = [
             consumers.isEmpty ? nil : "it is consumed by \(names(consumers))",

@@ -159,7 +159,7 @@ struct AddressLimitTests {
             server.publish(isHeaderLarge ? "" : large, key: stuck[number % clients].queue.name, properties, 1)
             server.publish("\(number)", key: reader.queue.name, BasicProperties(), 1)
             _ = node.tick(now: node.now.advanced(milliseconds: 10))
-            try #require(!node.alarms.isShort, "after \(number) replies")
+            try #require(!node.alarms.isRaised, "after \(number) replies")
         }
         #expect(reader.client.bodies == (0..<420).map { "\($0)" })
         let waiting = stuck.reduce(0) { $0 + $1.queue.readyCount }
@@ -179,7 +179,7 @@ struct AddressLimitTests {
             server.publish(large, to: "q", 1)
             for _ in 0..<3 { _ = node.tick(now: node.now.advanced(milliseconds: 10)) }
             server.forgetFrames()
-            try #require(!node.alarms.isShort, "after \(number) replies")
+            try #require(!node.alarms.isRaised, "after \(number) replies")
         }
         #expect(stuck.queue.readyCount == 200)
     }

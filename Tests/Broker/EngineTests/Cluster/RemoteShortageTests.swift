@@ -16,7 +16,7 @@ struct RemoteShortageTests {
         #expect(cluster.run { client.bodies == ["first"] })
         let home = try cluster.node(1)
         cluster.members[0].disk.freeBytes = 0
-        #expect(cluster.run { home.alarms.isShort })
+        #expect(cluster.run { home.alarms.isRaised })
         client.publish("last", to: "", key: "q", persistent: true, 1)
         cluster.run(20)
         client.connection.transportClosed()
@@ -40,7 +40,7 @@ struct RemoteShortageTests {
         #expect(cluster.run { client.bodies == ["first"] })
         let home = try cluster.node(1)
         cluster.members[0].disk.freeBytes = 0
-        #expect(cluster.run { home.alarms.isShort })
+        #expect(cluster.run { home.alarms.isRaised })
         client.publish("last", to: "", key: "q", persistent: true, 1)
         client.send(BasicAck(deliveryTag: 1), 1)
         cluster.run(20)

@@ -48,7 +48,7 @@ struct LongSnapshotTests {
         let cluster = try cluster()
         let leader = try replica(cluster, 1)
         leader.writeSnapshot()
-        #expect(leader.writing != nil)
+        #expect(leader.snapshotInProgress != nil)
         let waiting = try cluster.client(2)
         let other = try cluster.client(2)
         for client in [waiting, other] {
@@ -58,9 +58,9 @@ struct LongSnapshotTests {
         waiting.publish("late", to: "", key: "q", persistent: true, 1)
         other.publish("soon", to: "", key: "other", persistent: true, 1)
         #expect(cluster.run { other.confirmedUpTo == 1 })
-        #expect(leader.writing != nil && waiting.confirmedUpTo == 0)
+        #expect(leader.snapshotInProgress != nil && waiting.confirmedUpTo == 0)
         #expect(cluster.run(200) { waiting.confirmedUpTo == 1 })
-        #expect(leader.writing == nil)
+        #expect(leader.snapshotInProgress == nil)
         #expect(cluster.run { leader.snapshots.last.map { $0.bytes.count > 400_000 } ?? false })
         #expect(try drained(cluster, through: 3) == (1...Self.count).map { "\($0)" } + ["late"])
     }
@@ -93,7 +93,7 @@ struct LongSnapshotTests {
         for number in 1...50 { client.publish("\(number)", to: "", key: "q", persistent: true, 1) }
         #expect(cluster.run { client.confirmedUpTo == 50 })
         cluster.members[0].disk.crashAfter = .max
-        #expect(cluster.run { leader.writing == nil && !leader.isSnapshotPending })
+        #expect(cluster.run { leader.snapshotInProgress == nil && !leader.isSnapshotPending })
         for number in 1...3 { cluster.crash(number) }
         for number in 1...3 { try cluster.start(number) }
         #expect(cluster.converge())
@@ -106,7 +106,7 @@ struct LongSnapshotTests {
         let leader = try replica(cluster, 1)
         try stopDisk(cluster)
         leader.writeSnapshot()
-        #expect(cluster.run(200) { leader.writing == nil })
+        #expect(cluster.run(200) { leader.snapshotInProgress == nil })
     }
 
     @Test("a slice holds no more than it should, also where consumers hold all messages")
@@ -168,7 +168,7 @@ struct LongSnapshotTests {
                 cluster.members[2].member("q")?.replica.group.appliedIndex == leader.group.appliedIndex
             })
         cluster.run(100)
-        leader.dropCovered()
+        leader.dropCoveredEntries()
         #expect(member.residentBytes < 500_000)
     }
 

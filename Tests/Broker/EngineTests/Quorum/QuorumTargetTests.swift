@@ -11,7 +11,7 @@ struct QuorumTargetTests {
         var target = QuorumTarget()
         target.choose(2, or: three)
         #expect(target.node == 2 && target.isKnown)
-        target.leads(3)
+        target.setLeader(3)
         target.askAgain(2, or: three)
         target.askAgain(2, or: three)
         #expect(target.node == 2 && target.isKnown)
@@ -31,7 +31,7 @@ struct QuorumTargetTests {
     @Test("whoever is said to lead is asked once more before somebody else is")
     func redirected() {
         var target = QuorumTarget()
-        target.leads(3)
+        target.setLeader(3)
         target.askAgain(nil, or: three)
         #expect(target.node == 3 && target.isKnown)
         target.askAgain(nil, or: three)
@@ -42,12 +42,12 @@ struct QuorumTargetTests {
     func answers() {
         var target = QuorumTarget()
         target.askAgain(nil, or: three)
-        let isNews = target.hasAnswered(1)
+        let isNews = target.recordReply(from: 1)
         #expect(isNews)
         for _ in 1...3 {
             target.askAgain(nil, or: three)
             #expect(target.node == 1 && target.isKnown)
-            let isNewsAgain = target.hasAnswered(1)
+            let isNewsAgain = target.recordReply(from: 1)
             #expect(!isNewsAgain)
         }
     }

@@ -146,7 +146,7 @@ struct JournalSizeTests {
         let replicas = node.replicas.all
         func snapshotsBegun() -> [Bool] {
             for replica in replicas { replica.writeSnapshot() }
-            return replicas.map { $0.writing != nil }
+            return replicas.map { $0.snapshotInProgress != nil }
         }
         disk.freeBytes = 50_000
         #expect(snapshotsBegun() == [false, false])

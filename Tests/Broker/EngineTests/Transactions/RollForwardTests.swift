@@ -213,7 +213,7 @@ struct RollForwardTests {
         #expect(client.names.last == "queue.delete-ok" && node.rollForward.sorted.isEmpty)
         // Earlier builds have left the last manifest in the journal.
         let manifests = node.rollForward.outbox(for: .queue(id), in: node).manifests
-        node.keep([], in: manifests, as: 1 << 53)
+        node.storeInternalMessage([], in: manifests, as: 1 << 53)
         client.settle(disk)
         let copy = disk.afterCrash()
         let (again, _) = try copy.start { $0.incarnation = 2 }

@@ -35,7 +35,7 @@ final class SimulatedNode {
         group?.plantedFault = fault
         if fault == .keepReplacedLog { group?.isLogResetUnwritten = false }
         monitor = PeerMonitor(
-            node: id, incarnation: incarnation, peers: nodes, interval: 20_000_000, patience: 5, now: now)
+            node: id, incarnation: incarnation, peers: nodes, interval: 20_000_000, maxSilentHeartbeats: 5, now: now)
     }
 
     func crash(survivingWrites: Int) {

@@ -56,7 +56,7 @@ final class World {
         settings.maxAppendEntries = 1 + dice.below(weather.isNarrow ? 1 : 4)
         settings.maxInflightAppends = 1 + dice.below(weather.isNarrow ? 1 : 6)
         settings.maxApplyEntries = 1 + dice.below(8)
-        settings.commitNoticeDelay = dice.chance(50) ? 0 : 4 * Self.millisecond
+        settings.commitUpdateDelay = dice.chance(50) ? 0 : 4 * Self.millisecond
         self.settings = settings
         let voters = (1...UInt32(size)).map { MemberID(node: $0) }
         nodes = (1...UInt32(size + 2)).map {

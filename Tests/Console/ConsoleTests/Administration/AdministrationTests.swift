@@ -77,7 +77,7 @@ struct AdministrationTests {
         let effects = state.press(keys("je\t\t\t") + [.control("u"), .enter])
         #expect(effects.sent == nil)
         for case .reread(let ticket, let mutation) in effects {
-            _ = state.update(.reread(ticket, await mutation.readAnew(FixtureEndpoint())), at: state.now)
+            _ = state.update(.reread(ticket, await mutation.readConsequences(FixtureEndpoint())), at: state.now)
         }
         #expect(state.screen.contains("It loses the administrator tag"))
         #expect(state.press([.tab, .enter]).sent?.words.title == "guest")

@@ -116,7 +116,7 @@ private func beginBulk(_ state: inout ConsoleState) throws -> Mutation {
 func bulkEnds() throws {
     var state = try Fixture.console(monitor: Fixture.objects())
     let first = try beginBulk(&state)
-    #expect(state.end() == nil)
+    #expect(state.prepareToExit() == nil)
     #expect(sent(state.update(.performed(first, .success(.removed(7))), at: state.now)).isEmpty)
 }
 

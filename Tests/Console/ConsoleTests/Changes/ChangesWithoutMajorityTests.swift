@@ -42,7 +42,8 @@ struct ChangesWithoutMajorityTests {
     func refused() throws {
         var state = try Fixture.console(monitor: cluster(down: 2))
         for action in [Action.declareQueue, .deleteQueue, .bind, .setPolicy, .addUser, .deleteVhost] {
-            #expect(state.refusal(ofAnyPlace: action) == "the cluster has no majority: 1 of 3 nodes serving, 2 needed")
+            #expect(
+                state.refusalInAnyPanel(of: action) == "the cluster has no majority: 1 of 3 nodes serving, 2 needed")
         }
         for action in [Action.purgeQueue, .browse, .publish] { #expect(state.refusal(of: action) == nil) }
         _ = state.press(["j"])

@@ -29,7 +29,7 @@ private func radius(_ queue: QueueInfo, readAt time: Duration) -> BlastRadius {
 private func dialog(ready: Int?) -> ConfirmDialog {
     let id = QueueID(vhost: "/", name: "jobs")
     var dialog = ConfirmDialog(.purgeQueue(id), at: .zero, ticket: Ticket(number: 1))
-    dialog.read(.success(radius(queue(ready: ready), readAt: .milliseconds(100))))
+    dialog.recordLookup(.success(radius(queue(ready: ready), readAt: .milliseconds(100))))
     return dialog
 }
 
@@ -72,7 +72,7 @@ func earlyTab() {
         let id = QueueID(vhost: "/", name: "jobs")
         var dialog = ConfirmDialog(.purgeQueue(id), at: .zero, ticket: Ticket(number: 1))
         #expect(press([.tab, .enter], in: &dialog) == .stays, "nothing was read yet")
-        dialog.read(.success(radius(queue(ready: ready), readAt: .seconds(1))))
+        dialog.recordLookup(.success(radius(queue(ready: ready), readAt: .seconds(1))))
         #expect(dialog.focus == focus)
     }
 }
@@ -120,7 +120,7 @@ func unreadConfirmsNothing() {
     var unread = ConfirmDialog(.purgeQueue(id), at: .zero, ticket: Ticket(number: 1))
     #expect(press([.tab, .enter, .enter], in: &unread) == .stays)
     var gone = ConfirmDialog(.purgeQueue(id), at: .zero, ticket: Ticket(number: 1))
-    gone.read(.failure(.notFound("queue 'jobs'")))
+    gone.recordLookup(.failure(.notFound("queue 'jobs'")))
     #expect(press([.tab, .enter], in: &gone) == .cancelled)
 }
 
@@ -141,9 +141,9 @@ func unknownCountsAsMany() {
     #expect(dialog(ready: nil).typingReason == .unknown)
     var dialog = dialog(ready: 5)
     #expect(press([.tab], in: &dialog) == .stays)
-    dialog.read(.success(radius(queue(ready: 50_000), readAt: .seconds(6))))
+    dialog.recordLookup(.success(radius(queue(ready: 50_000), readAt: .seconds(6))))
     #expect(press([.enter], in: &dialog) == .stays)
-    dialog.read(.success(radius(queue(ready: 5), readAt: .seconds(12))))
+    dialog.recordLookup(.success(radius(queue(ready: 5), readAt: .seconds(12))))
     #expect(dialog.typingReason == .manyMessages)
 }
 
@@ -151,14 +151,14 @@ func unknownCountsAsMany() {
 func unknownBecomesKnown() {
     var dialog = dialog(ready: nil)
     #expect(press([.tab, .tab, .enter], in: &dialog) == .stays)
-    dialog.read(.success(radius(queue(ready: 3), readAt: .seconds(6))))
+    dialog.recordLookup(.success(radius(queue(ready: 3), readAt: .seconds(6))))
     #expect(dialog.typingReason == nil && press([.enter], in: &dialog) == .confirmed)
 }
 
 @Test("a reading older than five seconds is taken again, and its age is said")
 func rereading() {
     var dialog = dialog(ready: 5)
-    let wanted = [5, 6, 7].map { dialog.wantsReading(at: .seconds($0), as: Ticket(number: $0)) }
+    let wanted = [5, 6, 7].map { dialog.beginRereadIfDue(at: .seconds($0), ticket: Ticket(number: $0)) }
     #expect(wanted == [false, true, false])
     let radius = radius(queue(ready: 28_412, unacked: 50), readAt: .seconds(3))
     #expect(
@@ -180,7 +180,7 @@ func rereading() {
     ])
 func policyRadius(queues: [String], total: Int, counted: String) throws {
     let policy = try #require(Fixture.policies.last)
-    let reading = PolicyReach(policy: policy, queues: queues, read: 9, total: total)
+    let reading = PolicyReach(policy: policy, queues: queues, readCount: 9, total: total)
     let ends = "These settings are removed: max-length=100000 overflow=reject-publish."
     let next = queues.isEmpty ? [] : ["If another policy matches, that one applies instead."]
     #expect(reading.sentences(age: "3.0s old") == [counted, ends] + next)
@@ -191,7 +191,7 @@ func conditions() {
     let delete = Mutation.deleteQueue(QueueID(vhost: "/", name: "jobs"), ifEmpty: false, ifUnused: false)
     func dialog(type: QueueType) -> ConfirmDialog {
         var dialog = ConfirmDialog(delete, at: .zero, ticket: Ticket(number: 1))
-        dialog.read(.success(.deleting(queue(ready: 5, type: type))))
+        dialog.recordLookup(.success(.deleting(queue(ready: 5, type: type))))
         return dialog
     }
     var classic = dialog(type: "classic")

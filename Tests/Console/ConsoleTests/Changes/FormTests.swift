@@ -127,7 +127,9 @@ func completingArguments() throws {
 func secretField() throws {
     var state = try Fixture.console()
     state.open(
-        Form.leading("Login", verb: "Go", fields: [.secret(FieldKey("password"))], at: state.now) { _ in { _ in [] } })
+        Form.withNextStep("Login", verb: "Go", fields: [.secret(FieldKey("password"))], at: state.now) { _ in
+            { _ in [] }
+        })
     state.enter(text: "s3cret")
     #expect(state.form?.fields[0].text == "s3cret")
     #expect(state.lines.contains { $0.contains("password    ******") } && !state.lines.joined().contains("s3cret"))

@@ -94,7 +94,7 @@ struct SideEffectTests {
 
         /// The sentences that the confirmation of a change has for its side effects.
         func says(_ mutation: Mutation) async throws -> [String] {
-            try await mutation.readAnew(self).get().effects.sentences
+            try await mutation.readConsequences(self).get().effects.sentences
         }
     }
 
@@ -150,7 +150,7 @@ struct SideEffectTests {
         #expect(
             try await broker.says(deletion("jobs")).first
                 == "Also deletes 12 auto-delete exchanges: x0, x1, x2, x3, x4 and 7 more.")
-        #expect(try await deletion("jobs").readAnew(broker).get().undo?.steps.count == 25)
+        #expect(try await deletion("jobs").readConsequences(broker).get().undo?.steps.count == 25)
     }
 
     @Test("removing one of two bindings of a consistent-hash exchange says that the queue gets nothing more")

@@ -209,7 +209,7 @@ func spreadMirrored() async throws {
             Issue.record("nothing was read")
             return
         }
-        let read = await mutation.readAnew(FixtureEndpoint(version: version, policyList: policies))
+        let read = await mutation.readConsequences(FixtureEndpoint(version: version, policyList: policies))
         _ = state.update(.reread(ticket, read), at: state.now)
         #expect(state.lines.contains { $0.contains("rabbitmq-queues rebalance quorum") } == isRefused)
         #expect(state.press([.tab, .enter]).contains(.perform(.rebalance)) != isRefused)

@@ -106,7 +106,7 @@ func fiveQueues() {
     let layout = FailoverLayout(
         Size(columns: 80, rows: 20), nodes: 3, queues: 10)
     #expect(layout.queues.count == 5 && layout.queueHeight == 1)
-    #expect(layout.events.rows == 4 && layout.safe.rows == 2 && layout.lanes.count == 3)
+    #expect(layout.events.rows == 4 && layout.safetyNote.rows == 2 && layout.lanes.count == 3)
 }
 
 @Test(
@@ -114,7 +114,9 @@ func fiveQueues() {
 func statusLine(columns: Int, rows: Int) {
     let full = FailoverLayout(Size(columns: columns, rows: rows), nodes: 3, queues: 9)
     let covered = FailoverLayout(Size(columns: columns, rows: rows - 2), covered: 2, nodes: 3, queues: 9)
-    #expect(covered.summary == full.summary && covered.timelineBox == full.timelineBox && covered.safe == full.safe)
+    #expect(
+        covered.summary == full.summary && covered.timelineBox == full.timelineBox
+            && covered.safetyNote == full.safetyNote)
     #expect(covered.events == full.events.top(full.events.rows - 2))
 }
 

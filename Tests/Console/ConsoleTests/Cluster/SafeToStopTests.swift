@@ -96,7 +96,7 @@ func flagsDuringUpgrade() async throws {
             endpoint.nodeList[place].running = release != nil
         }
         do throws(EndpointError) {
-            _ = try await Mutation.enableFlag("harmless").readAnew(endpoint).get()
+            _ = try await Mutation.enableFlag("harmless").readConsequences(endpoint).get()
             return nil
         } catch {
             return error.message

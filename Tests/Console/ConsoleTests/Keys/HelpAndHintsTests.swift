@@ -127,6 +127,8 @@ private func spelling(typed: String, meant: String?) {
 @Test("the name of a header in a binding is no typo, but x-mach=any is")
 private func bindingTypos() {
     let known = KnownSettings.bindingArguments
-    #expect(known.meant(by: "x-mach", value: "any") == "x-match")
-    #expect(known.meant(by: "x-batch", value: .integer(7)) == nil && known.meant(by: "match", value: "any") == nil)
+    #expect(known.suggestion(for: "x-mach", value: "any") == "x-match")
+    #expect(
+        known.suggestion(for: "x-batch", value: .integer(7)) == nil
+            && known.suggestion(for: "match", value: "any") == nil)
 }

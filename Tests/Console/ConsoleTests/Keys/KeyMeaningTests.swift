@@ -104,7 +104,7 @@ func spaceKeepsCopy() throws {
     let queue = QueueID(vhost: "/", name: "jobs")
     let copy = QueueCopy(queue: queue, path: "/copies/jobs.jsonl", notes: "/notes")
     var dialog = ConfirmDialog(.purgeQueue(queue, copy: copy), at: .zero, ticket: Ticket(number: 1))
-    dialog.read(.success(BlastRadius { _ in [] }))
+    dialog.recordLookup(.success(BlastRadius { _ in [] }))
     let outcome = dialog.press(" ", at: .seconds(1))
     #expect(outcome == .stays)
     #expect(dialog.options.map(\.isOn) == [true] && dialog.mutation.usesAMQP)

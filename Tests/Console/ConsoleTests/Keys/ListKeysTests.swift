@@ -289,7 +289,7 @@ func probeInPast() throws {
     }
     _ = state.press([","])
     #expect(state.monitor.probe == nil)
-    #expect(state.end() == probeName)
+    #expect(state.prepareToExit() == probeName)
 }
 
 @Test("the past is bounded in memory, and keeps its beginning and every moment of the last seconds")

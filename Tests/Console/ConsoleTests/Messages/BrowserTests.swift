@@ -30,7 +30,7 @@ extension ConsoleState {
         var next: [Effect] = []
         for case .reread(let ticket, let mutation) in effects {
             let endpoint = FixtureEndpoint(version: version, readable: [queue], queueList: [queue])
-            next += update(.reread(ticket, await mutation.readAnew(endpoint)), at: now)
+            next += update(.reread(ticket, await mutation.readConsequences(endpoint)), at: now)
         }
         return next
     }
@@ -179,7 +179,7 @@ struct BrowserTests {
         let ticket = try #require(state.feed).ticket
         for case .reread(let reading, let mutation) in state.update(.read(.holds(ticket, hold)), at: state.now) {
             _ = state.update(
-                .reread(reading, await mutation.readAnew(FixtureEndpoint(queueList: queues))), at: state.now)
+                .reread(reading, await mutation.readConsequences(FixtureEndpoint(queueList: queues))), at: state.now)
         }
         for text in ["6 to orders.eu", "4 to mail", "2 stay: their headers", "up to 30 more"] {
             #expect(state.shows(text), "\(text)")
@@ -241,7 +241,7 @@ struct BrowserTests {
         #expect(state.press(["y"]).performed == nil, "the queues are read first")
         _ = state.answer(reading)
         guard case .file(let path)? = state.press(["y"]).order?.target else { throw EndpointError.malformed("no copy") }
-        #expect(path.hasPrefix("\(state.copiesDirectory ?? "")/q10-") && state.bulkRun?.total == 40)
+        #expect(path.hasPrefix("\(state.newCopiesDirectory ?? "")/q10-") && state.bulkRun?.total == 40)
     }
 
     @Test("without AMQP the messages are only viewed, and the panel says that headers may differ")
@@ -327,7 +327,7 @@ struct BrowserTests {
         let switching = state.press([.up, " "])
         #expect(state.press(["y"]).performed == nil, "the queue is read again first")
         _ = await state.read(switching, queue)
-        #expect(state.prose.contains("will be saved to a copy, about 23M: \(state.copiesDirectory ?? "")/invoices-"))
+        #expect(state.prose.contains("will be saved to a copy, about 23M: \(state.newCopiesDirectory ?? "")/invoices-"))
         let effects = state.press(["y"])
         let mutation = try #require(effects.performed)
         let order = try #require(effects.order)

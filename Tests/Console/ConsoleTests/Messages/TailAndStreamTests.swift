@@ -29,10 +29,10 @@ struct TailAndStreamTests {
     @Test("memory is bounded by count and by bytes, and the selected message is never pushed out")
     func bounded() throws {
         var state = try Given.tail(2_500)
-        #expect(state.feed?.log.kept == MessageLog.maxMessages && state.shows("2,500 received"))
+        #expect(state.feed?.log.keptCount == MessageLog.maxMessages && state.shows("2,500 received"))
         let large = Given.message(0, body: String(repeating: "x", count: ReadMessage.keptBytes))
         try state.arrive(Array(repeating: large, count: 400))
-        #expect(try #require(state.feed).log.kept <= MessageLog.maxBytes / ReadMessage.keptBytes)
+        #expect(try #require(state.feed).log.keptCount <= MessageLog.maxBytes / ReadMessage.keptBytes)
         _ = state.press(["g"])
         let selected = state.feed?.log.selected?.number
         #expect(try state.arrive(Array(repeating: large, count: 10)).isEmpty)
@@ -59,7 +59,7 @@ struct TailAndStreamTests {
     func ending(key: Key) throws {
         var state = try Given.tail()
         #expect(state.press([key]).contains(.read(.stop(try #require(state.feed).ticket))))
-        #expect(try state.arrive([Given.message(9)]).isEmpty && state.feed?.log.received == 5)
+        #expect(try state.arrive([Given.message(9)]).isEmpty && state.feed?.log.receivedCount == 5)
     }
 
     @Test("a read-only console refuses a tail, but reads a stream, also by m in the list of queues")
@@ -88,7 +88,7 @@ struct TailAndStreamTests {
         _ = state.update(.read(.ended(ticket, reason: "gone")), at: state.now)
         #expect(
             state.press(["r"]).contains(.read(.begin(try #require(state.feed).ticket, Given.events, .offset(605)))))
-        #expect(state.feed?.log.kept == 505)
+        #expect(state.feed?.log.keptCount == 505)
     }
 
     @Test(

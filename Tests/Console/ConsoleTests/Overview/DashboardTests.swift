@@ -308,7 +308,7 @@ struct DashboardTests {
         #expect(rig.state[OverviewPanel.self].dashboard.queues.prefix(2).map(\.id.name) == ["payments", "hot"])
         #expect(rig.state.missing(["of 2,000", "hot"], in: .queues).isEmpty && rig.pages == 0)
         var ranking = rig.state[OverviewPanel.self].ranking
-        let requests = [100, 130, 131].map { ranking.follow(rig.state.monitor, at: .seconds($0)).count }
+        let requests = [100, 130, 131].map { ranking.update(rig.state.monitor, at: .seconds($0)).count }
         #expect(requests == [0, 1, 0], "the broker ranks by rate every two minutes at most")
     }
 }

@@ -124,7 +124,7 @@ import WarrenTerminal
             $0[0].running = false
             $0[1].diskFreeAlarm = true
         }
-        _ = state.update(.glance(of: "staging", down), at: state.now + .seconds(5))
+        _ = state.update(.storeSummary(of: "staging", down), at: state.now + .seconds(5))
         var notices: [Notice] = []
         for case .notify(let notice) in state.update(.tick, at: state.now + .seconds(7)) { notices.append(notice) }
         #expect(notices.map(\.lines) == [["staging: rabbit@mq-1: down."]] && notices.first?.contexts == ["staging"])

@@ -43,7 +43,7 @@ extension Fixture {
     static func drilled(_ size: Size) throws -> ConsoleState {
         var state = try console(columns: size.columns, rows: size.rows, panel: .drills)
         for case .perform(let mutation) in state.press(["D"]) {
-            _ = state.update(.drilled(drillReport), at: state.now)
+            _ = state.update(.storeDrillReport(drillReport), at: state.now)
             _ = state.update(.performed(mutation, .success(.accepted)), at: state.now)
         }
         return state

@@ -44,7 +44,7 @@ import WarrenTerminal
         var state = try ContextFixture.console()
         let ticket = try askForStaging(&state)
         #expect(state.press(["p", .tab, .enter, "3"]).isEmpty && state.dialog == nil && state.panel == .queues)
-        #expect(state.opened(ticket, failure: nil) == [.showContext("staging")])
+        #expect(state.finishOpeningContext(ticket, failure: nil) == [.showContext("staging")])
     }
 
     @Test("after esc a context that answers late does not take the screen")
@@ -52,9 +52,9 @@ import WarrenTerminal
         var state = try ContextFixture.console()
         let ticket = try askForStaging(&state)
         _ = state.press([.escape])
-        #expect(state.opened(ticket, failure: nil).isEmpty && state.status?.text == "Still on production")
+        #expect(state.finishOpeningContext(ticket, failure: nil).isEmpty && state.status?.text == "Still on production")
         _ = try askForStaging(&state)
-        #expect(state.opened(ticket, failure: nil).isEmpty && state.opening != nil)
+        #expect(state.finishOpeningContext(ticket, failure: nil).isEmpty && state.opening != nil)
     }
 
     @Test("a context that cannot be opened leaves the console where it is, with the reason")
@@ -71,7 +71,7 @@ import WarrenTerminal
     @Test("a missing or refused password is asked for, and no key of it is shown")
     func login() throws {
         var state = try ContextFixture.console()
-        _ = state.opened(try askForStaging(&state), failure: .passwordMissing)
+        _ = state.finishOpeningContext(try askForStaging(&state), failure: .passwordMissing)
         _ = state.enter(text: "ops") + state.press([.tab]) + state.enter(text: "s3cret")
         let screen = state.lines.joined()
         #expect(screen.contains("Log in to staging") && !screen.contains("s3cret") && !screen.contains("on production"))
@@ -79,7 +79,7 @@ import WarrenTerminal
         let ticket = try #require(state.opening?.ticket)
         #expect(effects.contains(.openContext(ticket, "staging", Login(user: "ops", password: "s3cret"))))
         #expect(!"\(effects)".contains("s3cret"))
-        _ = state.opened(ticket, failure: .unauthorized("https://staging.example:443"))
+        _ = state.finishOpeningContext(ticket, failure: .unauthorized("https://staging.example:443"))
         let form = try #require(state.dialog as? Form)
         #expect(form.fields.map(\.text) == ["ops", ""] && form.focus == 1 && form.refusal != nil)
     }
@@ -134,7 +134,7 @@ import WarrenTerminal
         state.others = OtherBrokers([staging])
         #expect(state.lines.contains { $0.contains("on staging: moving mail → audit: 0 of 9") })
         #expect(!state.press(["S"]).contains(.stop(.move)))
-        state.tell(.performed(.purgeQueue(queue), .success(.removed(4))), on: "staging")
+        state.showStatus(of: .performed(.purgeQueue(queue), .success(.removed(4))), on: "staging")
         #expect(state.status?.text == "On staging: purge mail: 4 messages deleted")
         #expect(state.switchContext(to: "staging") == [.showContext("staging")])
     }
@@ -183,14 +183,14 @@ import WarrenTerminal
                 == "production * ok RabbitMQ 4.3.6 3/3 9 9 12 31.2k 212 2100 1950 - 0.0s")
         #expect(words(of: "staging", on: state).contains("alarm") && words(of: "staging", on: state).contains("disk"))
         #expect(words(of: "old", on: state).contains("unreachable") && words(of: "lab", on: state).contains("waiting"))
-        _ = state.update(.glance(of: "production", ContextFixture.glance()), at: state.now + .seconds(12))
+        _ = state.update(.storeSummary(of: "production", ContextFixture.glance()), at: state.now + .seconds(12))
         #expect(words(of: "lab", on: state).contains("slow") && words(of: "production", on: state).contains("ok"))
     }
 
     @Test("a context that fails keeps its last figures, with their age")
     func lastFigures() throws {
         var state = try ContextFixture.board()
-        _ = state.update(.glance(of: "staging", .failure(.unauthorized("mq"))), at: state.now + .seconds(20))
+        _ = state.update(.storeSummary(of: "staging", .failure(.unauthorized("mq"))), at: state.now + .seconds(20))
         let line = words(of: "staging", on: state)
         #expect(line.contains("refused") && line.contains("31.2k") && line.last == "20s")
     }

@@ -46,7 +46,7 @@ enum ContextFixture {
             ("production", glance()), ("staging", glance { $0[1].diskFreeAlarm = true }),
             ("old", .failure(.unreachable("https://old.example:443", reason: "connection refused"))),
         ]
-        for (name, answer) in answers { _ = state.update(.glance(of: name, answer), at: state.now) }
+        for (name, answer) in answers { _ = state.update(.storeSummary(of: name, answer), at: state.now) }
         return state
     }
 }

@@ -136,7 +136,7 @@ extension ActionCheck {
         let effects = press(after: action == .copies ? ["2"] : [])
         let body = TailFixture.message(0).body
         switch action {
-        case .switchToGroups: #expect(state.feed?.chosen.count == 6)
+        case .switchToGroups: #expect(state.feed?.targetEntries.count == 6)
         case .groupBy:
             #expect(
                 (state.dialog as? ChoiceMenu)?.choices.map(\.text) == [
@@ -152,7 +152,7 @@ extension ActionCheck {
                 effects == [
                     .request(
                         AnyRequest(
-                            base: ListCopies(folder: state.copiesDirectory ?? "", notes: "/state/restores")))
+                            base: ListCopies(folder: state.newCopiesDirectory ?? "", notes: "/state/restores")))
                 ])
         }
     }

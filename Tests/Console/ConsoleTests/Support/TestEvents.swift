@@ -15,9 +15,9 @@ import WarrenPanelKit
 extension ConsoleEvent {
     static func read(_ news: ReadNews) -> Self { .news([.news(news)]) }
     static func moving(_ tally: MoveTally) -> Self { .news([.moving(tally)]) }
-    static func drilled(_ report: DrillReport) -> Self { .news([.drilled(report)]) }
-    static func glance(of name: String, _ result: Result<BrokerSummary, EndpointError>) -> Self {
-        .news([.glance(of: name, result)])
+    static func storeDrillReport(_ report: DrillReport) -> Self { .news([.storeDrillReport(report)]) }
+    static func storeSummary(of name: String, _ result: Result<BrokerSummary, EndpointError>) -> Self {
+        .news([.storeSummary(of: name, result)])
     }
 }
 

@@ -118,7 +118,7 @@ private struct TopologyRun {
             try await compare()
         }
         let deletion = Mutation.deleteVhost(topology.vhost)
-        let words = try await deletion.readAnew(endpoint).get().describe("")
+        let words = try await deletion.readConsequences(endpoint).get().describe("")
         try require(words[0].hasPrefix(expected.queues.count.counting("queue")), "the dialog says \(words)")
         try require(
             words[1].hasPrefix(expected.clients.count.counting("connection")), "the dialog says \(words)")
@@ -170,7 +170,9 @@ private struct TopologyRun {
         if names.contains(where: { expected.queues[$0]?.isExclusive == true }) { return nil }
         let isRefusable = mayFail || names.contains { [".", ".."].contains($0) }
         do throws(EndpointError) {
-            let radius = try await reread { () throws(EndpointError) in try await mutation.readAnew(endpoint).get() }
+            let radius = try await reread { () throws(EndpointError) in
+                try await mutation.readConsequences(endpoint).get()
+            }
             history += radius.effects.sentences
             let result = try await mutation.run(context).get()
             expected.apply(radius.effects)
@@ -273,7 +275,7 @@ private struct TopologyRun {
         guard let source = rng.pick(sources) else { return }
         let order = MoveOrder(from: id(source), to: .queue(target), count: rng.number(1...4), keeps: keeps)
         guard case .moved(let tally, _)? = try await change(.move(order), mayFail: true)?.result else { return }
-        history.append(tally.words(order))
+        history.append(tally.summary(for: order))
         expected.add(tally.moved, to: target)
         if !keeps { expected.add(-tally.moved, to: source) }
     }
@@ -321,7 +323,7 @@ private struct TopologyRun {
         guard let (result, radius) = try await change(mutation), case .moved(let tally, let order) = result else {
             return
         }
-        history.append(tally.words(order))
+        history.append(tally.summary(for: order))
         if deletes, tally.problem == nil { return expected.remove(queue: queue) }
         expected = before
         expected.add(-tally.moved, to: queue)

@@ -90,7 +90,7 @@ private struct Referee {
             checkHeader(try renderedHeader(of: shown), of: shown.cluster, at: time)
         }
         past.record(state)
-        past.close()
+        past.finishPendingMoment()
         checkPast()
         try checkSummary()
         checkTargets()
@@ -293,7 +293,7 @@ private struct Referee {
             if let earliest = period.begin.notBefore, period.begin.kind != .observed {
                 check(times(earliest, earliest, widened: Self.slack).contains(where: isWell), "\(span) began earlier")
             }
-            if let end = period.end, period.most != nil, end.state ?? .running == .running {
+            if let end = period.end, period.maxLength != nil, end.state ?? .running == .running {
                 check(times(end.earliest, end.at, widened: Self.slack).contains(where: isWell), "\(span) ended later")
             }
         }

@@ -106,7 +106,7 @@ struct SimulatedConsole: CustomStringConvertible {
         if output.publishes { published = core.state }
         wakeAt = output.wakeAt.map { start + $0 / .seconds(1) + 0.001 }
         for request in output.requests {
-            if core.cluster.precautions.holdsLists { sentWhileHeld.insert(request.query) }
+            if core.cluster.precautions.suspendsLists { sentWhileHeld.insert(request.query) }
             let reply = answer(request.query)
             pending.append((reply.at, .finished(request.id, reply.result)))
         }

@@ -14,7 +14,7 @@ extension Node {
     /// and therefore far lower.
     ///
     /// Bit 62 is always set, and the shift by 8 bits leaves each run a range of 256 incarnations.
-    var newIncarnations: UInt64 { 1 << 62 | incarnation << 8 }
+    var firstReplacementIncarnation: UInt64 { 1 << 62 | incarnation << 8 }
 
     /// The replica on this node that a message is addressed to, which is started now if necessary; nil if there is
     /// none.
@@ -50,7 +50,8 @@ extension Node {
     /// has requested since it last started.
     private func mayBegin(_ member: MemberID, after replica: RaftReplica) -> Bool {
         if replica.isLost {
-            return member.incarnation >= newIncarnations && member.incarnation > replica.group.member.incarnation
+            return member.incarnation >= firstReplacementIncarnation
+                && member.incarnation > replica.group.member.incarnation
         }
         return replica.group.id != RaftRecord.metadata && member > replica.group.member
     }
@@ -58,7 +59,8 @@ extension Node {
     /// Tells the sender that the member it wrote to is gone, and which incarnation a new member must have.
     private func replyMemberLost(to message: RaftMessage, _ replica: RaftReplica) {
         let currentIncarnation = replica.group.member.incarnation
-        let wantedIncarnation = replica.isLost ? max(newIncarnations, currentIncarnation + 1) : currentIncarnation
+        let wantedIncarnation =
+            replica.isLost ? max(firstReplacementIncarnation, currentIncarnation + 1) : currentIncarnation
         guard message.to.incarnation < wantedIncarnation else { return }
         cluster?.send(
             MemberLoss(member: message.to.incarnation, wanted: wantedIncarnation).encoded(), .memberLost,

@@ -101,7 +101,7 @@ enum RaftRecord {
     }
 
     /// Writes that the members of the node's other groups have been marked as lost.
-    static func appendTold(to journal: inout Journal) {
+    static func appendOthersLostCleared(to journal: inout Journal) {
         append(group: metadata, .othersTold, hardState: nil, firstIndex: 1, EmptyCollection(), to: &journal)
     }
 

@@ -27,20 +27,20 @@ extension RaftReplica {
     private var othersLostFlag: RaftRecord.WriteFlags { areOthersLost ? .othersLost : [] }
 
     /// Records in the journal that the members of the node's other groups have been marked as lost.
-    func othersAreTold() {
+    func clearOthersLost() {
         areOthersLost = false
-        node.store.appendRecords { RaftRecord.appendTold(to: &$0) }
+        node.store.appendRecords { RaftRecord.appendOthersLostCleared(to: &$0) }
     }
 
     /// Handles a write or a snapshot of the group that has become durable.
-    func happened(_ event: RaftDurability) {
+    func handleDurable(_ event: RaftDurability) {
         guard let machine, !isLost, !hasEnded else {
             isSnapshotPending = false
             isInstalling = false
             return
         }
         switch event {
-        case .written(let ticket): isDurable(ticket)
+        case .written(let ticket): markDurable(upTo: ticket)
         case .taken(let index, let bytes):
             isSnapshotPending = false
             guard index > snapshots.last?.index ?? 0 else { return }
@@ -56,7 +56,7 @@ extension RaftReplica {
     /// Frees the entries and snapshots that were kept for a follower, once it is no longer catching up. Otherwise only
     /// the next snapshot would free them, and no snapshot is taken while publishers are blocked waiting for that
     /// memory.
-    func dropCovered() {
+    func dropCoveredEntries() {
         guard let machine, !group.isFollowerCatchingUp(now: node.now.nanoseconds) else { return }
         let oldBasePosition = group.basePosition
         let oldSnapshotCount = snapshots.count
@@ -77,7 +77,7 @@ extension RaftReplica {
     /// snapshot of the state machine, the hard state, and the entries that are not applied yet. A large snapshot takes
     /// several ticks. Pass `hasRoom` if the disk is already known to have room for the snapshot.
     func writeSnapshot(hasRoom: Bool = false) {
-        let isSnapshotUnderWay = isSnapshotPending || isInstalling || writing != nil
+        let isSnapshotUnderWay = isSnapshotPending || isInstalling || snapshotInProgress != nil
         guard !isSnapshotUnderWay, !hasEnded else { return }
         let hasPendingOutput = isCarryingOut || group.needsFlush || !output.isEmpty
         guard !hasPendingOutput else { return }
@@ -92,7 +92,7 @@ extension RaftReplica {
         journalHardStateAndEntries(after: appliedIndex)
         // If nothing has been applied yet, the record above is the whole state.
         guard appliedIndex > 0, let term = group.term(at: appliedIndex), let machine else { return self.floor = floor }
-        writing = SnapshotWriting(
+        snapshotInProgress = SnapshotWriting(
             mark: SnapshotMark(
                 position: LogPosition(index: appliedIndex, term: term), membership: group.membership(at: appliedIndex)),
             slices: machine.snapshot(at: appliedIndex), floor: floor)
@@ -101,7 +101,7 @@ extension RaftReplica {
         group.setApplyingHeld(true)
         continueSnapshot()
         // An idle group has no alarm, so nothing else would ask for the next slice.
-        if writing != nil { wake() }
+        if snapshotInProgress != nil { wake() }
     }
 
     /// Writes the hard state again, together with the entries that have not been applied yet.
@@ -119,19 +119,19 @@ extension RaftReplica {
     /// keep the disk busy all the time, and this group applies nothing until the last slice is written. So the snapshot
     /// continues on a busy disk too, but with fewer bytes in flight.
     func continueSnapshot() {
-        guard var progress = writing else { return }
+        guard var progress = snapshotInProgress else { return }
         if progress.end <= node.store.journal.durable { progress.durable = progress.journaled }
         let maxPendingBytes = node.store.isBusy ? Limits.busySnapshotPendingBytes : Limits.rewritingPendingBytes
         guard progress.journaled - progress.durable < maxPendingBytes else { return }
         // Make `progress` the only owner of the bytes, so that appending to them does not trigger a copy.
-        writing = nil
+        snapshotInProgress = nil
         let isWhole = progress.slices(&progress.bytes, max(1, node.configuration.snapshotSliceBytes))
         node.store.appendRecords {
             RaftRecord.append(
                 group: group.id, progress.mark, progress.bytes, from: &progress.journaled, isWhole: isWhole, to: &$0)
         }
         progress.end = node.store.journal.appended
-        guard isWhole else { return writing = progress }
+        guard isWhole else { return snapshotInProgress = progress }
         finishSnapshot(progress)
     }
 
@@ -147,13 +147,13 @@ extension RaftReplica {
 
     /// Abandons the snapshot that is being written, because a newer one has arrived.
     private func abandonOwnSnapshot() {
-        writing = nil
+        snapshotInProgress = nil
         group.setApplyingHeld(false)
     }
 
     // MARK: Sending
 
-    func supply(_ request: SnapshotRead) {
+    func supplySnapshotPiece(_ request: SnapshotRead) {
         // order-free: `snapshots` is an array.
         guard let snapshot = snapshots.first(where: { $0.index == request.index }),
             let start = Int(exactly: request.offset), start <= snapshot.bytes.count
@@ -167,19 +167,19 @@ extension RaftReplica {
     // MARK: Receiving
 
     func receive(_ piece: SnapshotPiece) {
-        if piece.offset == 0 { arriving.removeAll(keepingCapacity: true) }
-        arriving += piece.payload.bytes
+        if piece.offset == 0 { incomingSnapshot.removeAll(keepingCapacity: true) }
+        incomingSnapshot += piece.payload.bytes
         guard piece.isLast else { return }
         abandonOwnSnapshot()
         node.store.appendRecords {
             var journaled = 0
             RaftRecord.append(
-                group: group.id, piece.mark, arriving, from: &journaled, isWhole: true, to: &$0)
+                group: group.id, piece.mark, incomingSnapshot, from: &journaled, isWhole: true, to: &$0)
         }
         // This node must not start a snapshot of its own now, because that would replace the leader's in the journal.
         isInstalling = true
-        node.store.whenDurable(.raft(self, .arrived(piece.mark, bytes: arriving)))
-        arriving = []
+        node.store.whenDurable(.raft(self, .arrived(piece.mark, bytes: incomingSnapshot)))
+        incomingSnapshot = []
     }
 
     private func install(_ mark: SnapshotMark, _ bytes: [UInt8], in machine: any ReplicatedMachine) {

@@ -70,9 +70,9 @@ final class RaftReplica {
     /// Whether a snapshot from the leader is waiting to become durable, possibly queued behind one of this node's own.
     var isInstalling = false
     /// The snapshot that is being written, one slice a tick. Meanwhile no entry is applied.
-    var writing: SnapshotWriting?
+    var snapshotInProgress: SnapshotWriting?
     /// The bytes received so far of a snapshot that the leader is sending.
-    var arriving: [UInt8] = []
+    var incomingSnapshot: [UInt8] = []
     /// The first segment that the journal must keep for the group.
     var floor: UInt64
     /// Whether `Replicas` has this replica in its list of replicas with work to do.
@@ -110,20 +110,20 @@ final class RaftReplica {
     }
 
     /// About how many bytes of the snapshot in progress have yet to be written to the journal.
-    var unwrittenBytes: Int { writing.map { max(0, neededBytes - $0.journaled) } ?? 0 }
+    var unwrittenBytes: Int { snapshotInProgress.map { max(0, neededBytes - $0.journaled) } ?? 0 }
 
     /// Memory of its snapshots, in bytes.
     var residentBytes: Int {
         // order-free: a sum is the same in any order.
-        snapshots.reduce(writing?.bytes.count ?? 0) { $0 + $1.bytes.count }
+        snapshots.reduce(snapshotInProgress?.bytes.count ?? 0) { $0 + $1.bytes.count }
     }
 
     /// Marks the member here as lost.
-    func lose() {
+    func markLost() {
         isLost = true
-        writing = nil
+        snapshotInProgress = nil
         snapshots = []
-        arriving = []
+        incomingSnapshot = []
         group.forgetLog()
         journalLoss()
     }
@@ -207,7 +207,7 @@ final class RaftReplica {
     }
 
     /// Notes that the writes up to `ticket` are durable. The group is told in the next tick.
-    func isDurable(_ ticket: UInt64) {
+    func markDurable(upTo ticket: UInt64) {
         persistedTicket = max(persistedTicket, ticket)
         wake()
     }
@@ -216,7 +216,7 @@ final class RaftReplica {
     var nextDeadline: UInt64? {
         let hasWorkNow = persistedTicket > reportedTicket || group.needsFlush || !output.isEmpty
         if hasWorkNow { return 0 }
-        if writing != nil { return node.now.nanoseconds + Limits.snapshotPauseNanoseconds }
+        if snapshotInProgress != nil { return node.now.nanoseconds + Limits.snapshotPauseNanoseconds }
         guard let machineDeadline = machine?.nextDeadline else { return group.nextDeadline }
         return min(machineDeadline, group.nextDeadline ?? machineDeadline)
     }
@@ -241,7 +241,7 @@ final class RaftReplica {
             carryOutOutput(for: machine)
             guard !hasEnded, !isLost else { return }
         }
-        if writing != nil { continueSnapshot() } else if machine.isLogTooLong(group) { writeSnapshot() }
+        if snapshotInProgress != nil { continueSnapshot() } else if machine.isLogTooLong(group) { writeSnapshot() }
     }
 
     /// Carries out the group's output, in the order that `RaftOutput` asks for.
@@ -252,7 +252,7 @@ final class RaftReplica {
         swap(&output, &spareOutput)
         for write in spareOutput.writes { journal(write, spareOutput.entries(of: write)) }
         for message in spareOutput.messages { node.cluster?.send(message) }
-        for request in spareOutput.snapshotReads { supply(request) }
+        for request in spareOutput.snapshotReads { supplySnapshotPiece(request) }
         for piece in spareOutput.snapshotPieces { receive(piece) }
         for apply in spareOutput.applies {
             for entry in spareOutput.entries(of: apply) { machine.apply(entry) }

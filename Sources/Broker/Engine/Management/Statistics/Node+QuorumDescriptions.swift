@@ -5,9 +5,9 @@ internal import WarrenRaft
 extension Node {
     /// How much this node knows about the messages of a queue: the node that hosts or leads the queue knows everything.
     func knowledge(of queue: Queue) -> QueueKnowledge {
-        guard queue.settings.isQuorum else { return queue.isLocal ? .tells(0) : .nothing }
+        guard queue.settings.isQuorum else { return queue.isLocal ? .leader(term: 0) : .nothing }
         guard let replica = quorum.member(queue.id)?.replica else { return .nothing }
-        return replica.isLeader ? .tells(replica.group.term) : .follows(replica.group.term)
+        return replica.isLeader ? .leader(term: replica.group.term) : .follower(term: replica.group.term)
     }
 
     /// The nodes that hold a quorum queue, as far as is known here.

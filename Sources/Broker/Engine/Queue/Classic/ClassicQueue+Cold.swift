@@ -122,7 +122,7 @@ extension ClassicQueue {
     /// store and returns nil.
     func warmed(_ entry: QueueEntry, from fetch: JournalFetch, _ index: Int) -> QueueEntry? {
         do throws(StorageError) {
-            guard let warmEntry = try found(entry, in: fetch, index) else {
+            guard let warmEntry = try entryIfFound(entry, in: fetch, index) else {
                 node.store.fail(misplaced: entry.location)
                 return nil
             }
@@ -134,7 +134,7 @@ extension ClassicQueue {
     }
 
     /// The entry of a message that was read back; nil if the journal has another record there.
-    func found(
+    func entryIfFound(
         _ entry: QueueEntry, in fetch: JournalFetch, _ index: Int
     ) throws(StorageError) -> QueueEntry? {
         let name = MessageName(queue: queue.id, sequence: entry.sequence)

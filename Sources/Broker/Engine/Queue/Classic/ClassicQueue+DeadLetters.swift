@@ -22,7 +22,7 @@ struct DeadLetterWait {
 /// left in this tick and room for the dead letter.
 extension ClassicQueue {
     /// Whether everything that a dead letter needs is in memory. Starts reading back missing chunks.
-    func isWhole(_ entry: QueueEntry) -> Bool {
+    func ensureInMemory(_ entry: QueueEntry) -> Bool {
         guard !entry.isCold else { return false }
         guard entry.isChunked || Int(entry.bodyBytes) > Limits.chunkBytes else { return true }
         // The chunks must be in memory too: a target queue may refuse the dead letter, which is then dead-lettered
@@ -51,7 +51,7 @@ extension ClassicQueue {
         }
         if coldReady > 0, !prepareHead() { return false }
         // Use the current first entry, because `prepareHead` may have replaced it with the one that it read back.
-        return isWhole(firstEntry ?? head)
+        return ensureInMemory(firstEntry ?? head)
     }
 
     /// Sets a timer for dead-lettering, and for the requests that wait for it.
@@ -94,7 +94,7 @@ extension ClassicQueue {
     func resumeDeadLettering() {
         guard !queue.isDeleted else { return dropRejected() }
         deadLetterRejected()
-        expiryIsDue()
+        expiryTimerFired()
         noteLength()
     }
 
@@ -112,7 +112,7 @@ extension ClassicQueue {
             guard node.store.failure == nil else { return }
             guard node.mayDeadLetter, isCommitted(entry) else { return retryDeadLetteringLater() }
             guard !entry.isCold else { return fetchRejected() }
-            guard isWhole(entry) else { return }
+            guard ensureInMemory(entry) else { return }
             _ = rejected.popFirst()
             let hasExpired = deadLettering.expired.remove(entry.sequence) != nil
             node.deadLetter(entry, of: queue, hasExpired ? .expired : .rejected)
@@ -147,7 +147,7 @@ extension ClassicQueue {
     private func nextColdRejected() -> [QueueEntry] {
         var coldEntries: [QueueEntry] = []
         var bytes = 0
-        _ = rejected.visit(limit: node.slice(Limits.deadLettersPerTick)) { entry in
+        _ = rejected.visit(limit: node.sliceLimit(Limits.deadLettersPerTick)) { entry in
             guard bytes < Limits.fetchedBytes else { return false }
             if entry.isCold {
                 coldEntries.append(entry)

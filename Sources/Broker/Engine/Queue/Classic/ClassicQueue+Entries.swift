@@ -7,7 +7,7 @@ extension ClassicQueue {
         if maxPriority == 0 { ready.append(entry) } else { sorted.insert(entry) }
         addBytes(of: entry)
         if entry.isCold { coldReady += 1 }
-        hasSeen(entry.sequence)
+        raiseLastSequence(to: entry.sequence)
         // Mark the message as already evicted, because its body is only on disk.
         eviction[level(of: entry)] = EvictionProgress(spilledUpTo: entry.sequence, evictedUpTo: entry.sequence)
         if entry.expiry != QueueEntry.never { noteExpiring() }

@@ -6,7 +6,7 @@ extension ClassicQueue {
     func dropExpired(includingNow: Bool = false) -> Bool {
         // A mirror does not expire messages, because its leader does.
         guard queue.isLocal else { return true }
-        var budget = node.slice(Limits.sliceEntries)
+        var budget = node.sliceLimit(Limits.sliceEntries)
         let expiryCutoff = node.now.nanoseconds + (includingNow ? 1 : 0)
         while let expiry = firstExpiry, expiry < expiryCutoff {
             // A message that was still valid when it arrived for a waiting consumer is delivered, not dropped.
@@ -67,7 +67,7 @@ extension ClassicQueue {
     }
 
     /// The queue's timer has fired: for an expired head, or to retry dead-lettering.
-    func expiryIsDue() {
+    func expiryTimerFired() {
         if let deadline = watchedExpiry, deadline <= node.now { watchedExpiry = nil }
         retryDeadLetteringIfDue()
         if hasExpiring { _ = dropExpired() }

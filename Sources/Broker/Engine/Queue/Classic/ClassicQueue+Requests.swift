@@ -87,7 +87,7 @@ extension ClassicQueue {
         let mayBeExclusive = !rotation.isSingle && queue.consumers.isEmpty
         let isRefusedAsExclusive = consume.exclusive && !mayBeExclusive
         if queue.hasExclusiveConsumer || isRefusedAsExclusive {
-            throw node.exclusiveUse(queue)
+            throw node.exclusiveUseError(queue)
         }
         return .consuming(Consumer(consume, channel: channel, queue: queue, prefetch: prefetch), queue)
     }

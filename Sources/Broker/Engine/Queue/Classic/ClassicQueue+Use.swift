@@ -15,7 +15,7 @@ extension ClassicQueue {
     }
 
     /// Checks whether the `expires` countdown is over, and continues it if not.
-    func useIsDue() -> Bool {
+    func checkUnusedTimer() -> Bool {
         guard let watchedUse, watchedUse <= node.now else { return false }
         self.watchedUse = nil
         if isUnusedTooLong { return true }

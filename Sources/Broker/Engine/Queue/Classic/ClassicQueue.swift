@@ -92,13 +92,13 @@ final class ClassicQueue {
     var lastArrival: UInt64 { QueueEntry.arrival(of: lastSequence) }
 
     /// Makes sure that new messages get higher arrival numbers than the message with this sequence.
-    func hasSeen(_ sequence: UInt64) { lastSequence = max(lastArrival, QueueEntry.arrival(of: sequence)) }
+    func raiseLastSequence(to sequence: UInt64) { lastSequence = max(lastArrival, QueueEntry.arrival(of: sequence)) }
 
     /// Marks all messages enqueued so far as redelivered.
-    func markAll() { markedUpTo = lastArrival }
+    func markAllRedelivered() { markedUpTo = lastArrival }
 
     /// Marks the most recently enqueued message as redelivered.
-    func markLast() {
+    func markLastRedelivered() {
         _ = update(lastSequence) { entry in
             var markedEntry = entry
             markedEntry.flags |= QueueEntry.redelivered
@@ -299,7 +299,7 @@ final class ClassicQueue {
         readyBytes = 0
         readyPersistentBytes = 0
         coldReady = 0
-        if removed.count > 0 { node.later(.release(PendingRelease(removed))) }
+        if removed.count > 0 { node.scheduleTask(.release(PendingRelease(removed))) }
     }
 
     // MARK: Deliveries

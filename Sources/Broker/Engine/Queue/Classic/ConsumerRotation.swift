@@ -30,7 +30,7 @@ struct ConsumerRotation {
             single = consumer
         }
         consumer.isInRotation = true
-        consumers.enter(consumer)
+        consumers.insertByPriority(consumer)
         return true
     }
 
@@ -54,7 +54,7 @@ struct ConsumerRotation {
 
     /// Ends the first consumer's turn.
     @inline(__always)
-    mutating func advance() { if consumers.count > 1 { consumers.enter(consumers.removeFirst()) } }
+    mutating func advance() { if consumers.count > 1 { consumers.insertByPriority(consumers.removeFirst()) } }
 
     /// Counts a consumer that has just been cancelled. Removes all cancelled consumers once there are many and they are
     /// the majority.

@@ -1,7 +1,7 @@
 /// Drops the oldest messages of queues that exceed their length limit (RabbitMQ, "Queue Length Limit").
 extension Node {
     func dropOverLength() {
-        var budget = slice(Limits.sliceEntries)
+        var budget = sliceLimit(Limits.sliceEntries)
         for queue in work.dequeueOverLength() {
             guard budget > 0 else {
                 work.add(overLength: queue)

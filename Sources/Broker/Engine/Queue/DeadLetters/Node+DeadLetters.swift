@@ -56,7 +56,7 @@ extension Node {
 
     /// Runs `work` once dead-lettering is allowed again, and keeps retrying it until it returns true.
     func whenMayDeadLetter(_ work: @escaping (Node) -> Bool) {
-        guard !deadLetters.isTickFull else { return later(.control { $0.runDeadLetterWork(work) }) }
+        guard !deadLetters.isTickFull else { return scheduleTask(.control { $0.runDeadLetterWork(work) }) }
         if deadLetters.waiting.isEmpty { timers.insert(Timer(deadline: nextDeadLetterTry, target: .deadLetters)) }
         deadLetters.waiting.append(work)
     }
@@ -68,14 +68,14 @@ extension Node {
     }
 
     /// Retries the work that waited for the disk or other nodes to catch up.
-    func goOnDeadLettering() {
+    func retryDeadLetterWork() {
         let waitingWork = deadLetters.waiting
         deadLetters.waiting = []
-        for work in waitingWork { later(.control { $0.runDeadLetterWork(work) }) }
+        for work in waitingWork { scheduleTask(.control { $0.runDeadLetterWork(work) }) }
     }
 
     /// Removes a message from its queue, and dead-letters it if the queue has a dead-letter exchange. In that case the
-    /// message must be in memory; see `ClassicQueue.isWhole`.
+    /// message must be in memory; see `ClassicQueue.ensureInMemory`.
     func deadLetter(_ entry: QueueEntry, of queue: Queue, _ reason: DeathReason) {
         var awaitedLetter: Publish?
         if let target = queue.deadLetters, !entry.isCold {
@@ -105,7 +105,7 @@ extension Node {
         }
         // A commit cannot postpone dead-lettering, because the dead letter must be journaled together with the commit.
         let isInCommit = committing != nil
-        guard isInCommit || canDeadLetterNow(entry, of: classic), classic.isWhole(entry) else {
+        guard isInCommit || canDeadLetterNow(entry, of: classic), classic.ensureInMemory(entry) else {
             return classic.deadLetterLater(entry)
         }
         deadLetter(entry, of: queue, .rejected)
@@ -137,7 +137,7 @@ extension Node {
         deadLetters.refused.append(RefusedMessage(record: record, queue: queue))
         guard !deadLetters.isServingRefused else { return }
         deadLetters.isServingRefused = true
-        later(.control { $0.runDeadLetterWork { $0.deadLetterRefused() } })
+        scheduleTask(.control { $0.runDeadLetterWork { $0.deadLetterRefused() } })
     }
 
     /// Whether a refused message must be dead-lettered at once. That is so during a commit, and if the message is
@@ -194,7 +194,7 @@ extension Node {
         if isAwaited { store.memory.retain(newRecord) }
         let publish = letter.publish(newRecord, bodyBytes: shape.bodyBytes)
         if let committing {
-            for queue in letter.queues { committing.isAboutToFill(queue, bodyBytes: shape.bodyBytes) }
+            for queue in letter.queues { committing.willEnqueue(in: queue, bodyBytes: shape.bodyBytes) }
         }
         deadLetters.depth += 1
         self.publish(publish, from: .deadLetter)

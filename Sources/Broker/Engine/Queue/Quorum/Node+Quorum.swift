@@ -95,7 +95,7 @@ extension Node {
             // Create an empty member to get that replica, then remove the member so that the queue does not use it.
             let member = try add(queue, as: MemberID(node: number), beginning: .none, StoredGroup())
             quorum.removeMember(member.queue)
-            member.replica.lose()
+            member.replica.markLost()
             return true
         } catch {
             failStore(forUnreadable: queue, reason: error.reason)

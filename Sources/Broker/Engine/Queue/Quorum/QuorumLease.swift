@@ -44,17 +44,17 @@ struct QuorumLease {
     func deadline(_ lifetime: UInt64) -> Instant { max(lastUsed.advanced(milliseconds: lifetime), retryAt) }
 
     /// Whether a probe entry is in the log and not applied yet. The entry cannot be lost while this member leads.
-    var isAsked: Bool { awaitedIndex != nil }
+    var isProbePending: Bool { awaitedIndex != nil }
 
     /// Records an attempt to append a probe entry. The entry is at or before `index`, which is nil if none was
     /// appended.
-    mutating func asked(upTo index: UInt64?, _ now: Instant) {
+    mutating func recordProbe(upTo index: UInt64?, at now: Instant) {
         if let index { awaitedIndex = index }
         retryAt = now.advanced(milliseconds: Limits.unusedRetryMilliseconds)
     }
 
     /// Whether the probe entry has been applied. Returns true only once for each probe.
-    mutating func isAnswered(_ appliedIndex: UInt64) -> Bool {
+    mutating func takeAppliedProbe(appliedIndex: UInt64) -> Bool {
         guard let index = awaitedIndex, index <= appliedIndex else { return false }
         awaitedIndex = nil
         return true
@@ -81,17 +81,17 @@ extension QuorumMember {
     func probeIfUnused() {
         guard let lifetime, lease.deadline(lifetime) <= node.now else { return }
         var probeIndex: UInt64?
-        if node.areLimitsFinal, !lease.isAsked {
+        if node.areLimitsFinal, !lease.isProbePending {
             var probe = QuorumBatch.ofLeader()
             probe.tick()
             if propose(probe.finish()) { probeIndex = replica.group.lastPosition.index }
         }
-        lease.asked(upTo: probeIndex, node.now)
+        lease.recordProbe(upTo: probeIndex, at: node.now)
     }
 
     /// Asks for the deletion of the queue if it is still unused once the entry from `probeIfUnused` has been applied.
     func deleteIfUnused() {
-        guard lease.isAnswered(replica.group.appliedIndex), isUnusedTooLong,
+        guard lease.takeAppliedProbe(appliedIndex: replica.group.appliedIndex), isUnusedTooLong,
             let host = node.quorum.queue(queue)?.queue.virtualHost
         else { return }
         node.submit(.reap(queueID: queue), from: .check, in: host)

@@ -58,7 +58,7 @@ extension QuorumMember {
         deadLettering.isWaiting = true
         // Do this after the group's flush, because a dead letter may go into the log of this very queue.
         let handOver = inThisTerm { (member, _: Void) in member.handOverNextDeadLetters() }
-        node.later(
+        node.scheduleTask(
             .control { _ in
                 handOver(())
                 return true  // The task is finished.
@@ -115,7 +115,7 @@ extension QuorumMember {
     private func commitDeadLetters(from quorum: QuorumQueue) {
         var transaction = Transaction()
         var lastNumber = deadLettering.arrived
-        for number in waitingNumbers.prefix(node.slice(Limits.sliceEntries)) {
+        for number in waitingNumbers.prefix(node.sliceLimit(Limits.sliceEntries)) {
             guard node.mayDeadLetter else { break }
             if case .published(let publish) = deadLetter(number, of: quorum, keeps: { _, _ in false }) {
                 transaction.publishes.append(publish)
@@ -127,7 +127,7 @@ extension QuorumMember {
         let commitEnded = inThisTerm { [lastNumber] (member, isWhole: Bool) in
             if isWhole { member.haveArrived(upTo: lastNumber) } else { member.resumeHandover() }
         }
-        node.later(.endTransaction(TransactionEnd(committing: transaction, ended: commitEnded)))
+        node.scheduleTask(.endTransaction(TransactionEnd(committing: transaction, ended: commitEnded)))
     }
 
     // MARK: At least once
@@ -201,7 +201,7 @@ extension QuorumMember {
         if !arrivedNumbers.isEmpty { deadLettering.pause = 0 }
         let areAllAccepted = firstRefused == .max
         if areAllAccepted {
-            deadLettering.window = min(2 * deadLettering.window, node.slice(Limits.deadLettersPerTick))
+            deadLettering.window = min(2 * deadLettering.window, node.sliceLimit(Limits.deadLettersPerTick))
             return haveArrived(upTo: numbers.upperBound - 1)
         }
         deadLettering.window = max(arrivedNumbers.count, 1)

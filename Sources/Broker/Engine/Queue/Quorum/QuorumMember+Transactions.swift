@@ -11,7 +11,7 @@ extension QuorumMember {
         for origin in machine.origins where !origin.prepared.isEmpty {
             guard let incarnation = currentIncarnation(of: origin.node) else { continue }
             for prepared in origin.prepared where prepared.incarnation < incarnation {
-                tell(origin.node, incarnation) {
+                sendReply(to: origin.node, incarnation: incarnation) {
                     $0.inDoubt(PreparedName(incarnation: prepared.incarnation, number: prepared.id))
                 }
                 askAgainAt = node.now.advanced(milliseconds: Limits.quorumRetryMilliseconds).nanoseconds

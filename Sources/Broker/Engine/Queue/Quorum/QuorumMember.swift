@@ -53,7 +53,7 @@ final class QuorumMember: ReplicatedMachine {
     /// How long the queue has been unused.
     var lease: QuorumLease
     /// The number of log entries that could not be read, because another version wrote them.
-    private(set) var unreadable = 0
+    private(set) var unreadableEntryCount = 0
 
     /// Starts the member on this node from its records in the journal.
     init(
@@ -191,7 +191,7 @@ final class QuorumMember: ReplicatedMachine {
             if node.plantedFault == .answerFromLog, let header = batch.withUnsafeBytes({ QuorumBatchHeader($0) }),
                 header.node > 0
             {
-                tell(header.node, header.incarnation) { $0.confirmed(header.end - 1) }
+                sendReply(to: header.node, incarnation: header.incarnation) { $0.confirmed(header.end - 1) }
                 sendReplies()
             }
         #endif
@@ -201,7 +201,7 @@ final class QuorumMember: ReplicatedMachine {
     private func redirect(_ origin: UInt32, _ incarnation: UInt64) {
         // The local `QuorumQueue` needs no redirect, because it reads the leader directly from this member.
         guard origin != node.number else { return }
-        tell(origin, incarnation) { $0.redirect(to: leader) }
+        sendReply(to: origin, incarnation: incarnation) { $0.redirect(to: leader) }
         sendReplies()
     }
 
@@ -217,7 +217,7 @@ final class QuorumMember: ReplicatedMachine {
     func prepareFlush() {
         if node.alarms.isMemoryShort {
             let hasMemoryToFree = replica.snapshots.count > 1 || replica.group.logBytes > Limits.quorumKeptBytes
-            if hasMemoryToFree { replica.dropCovered() }
+            if hasMemoryToFree { replica.dropCoveredEntries() }
         }
         guard replica.isLeader else {
             resumes.removeAll()
@@ -313,7 +313,7 @@ final class QuorumMember: ReplicatedMachine {
             node: resume.node, incarnation: resume.incarnation, consumer: resume.consumer, after: resume.after,
             limit: Limits.quorumResumed, effects: &effects)
         emitEffects()
-        tell(resume.node, resume.incarnation) { reply in
+        sendReply(to: resume.node, incarnation: resume.incarnation) { reply in
             guard redelivery != .unknown else { return reply.gone(resume.consumer) }
             reply.resumed(resume.consumer)
             // The node asks for the rest when the consumer has room.
@@ -329,7 +329,7 @@ final class QuorumMember: ReplicatedMachine {
         guard entry.kind == .command else { return }
         node.quorum.activity &+= 1
         let hadConsumers = machine.consumerCount > 0
-        if !machine.apply(entry.payload.bytes, effects: &effects) { unreadable += 1 }
+        if !machine.apply(entry.payload.bytes, effects: &effects) { unreadableEntryCount += 1 }
         lease.applied(to: machine, hadConsumers: hadConsumers, node.now)
     }
 
@@ -358,7 +358,7 @@ final class QuorumMember: ReplicatedMachine {
     /// not notice otherwise, and its consumers would wait for deliveries that were lost with the change.
     private func announceLeadership() {
         for origin in machine.origins where origin.node != node.number {
-            tell(origin.node, origin.incarnation) { $0.redirect(to: node.number) }
+            sendReply(to: origin.node, incarnation: origin.incarnation) { $0.redirect(to: node.number) }
         }
         sendReplies()
     }
@@ -366,7 +366,7 @@ final class QuorumMember: ReplicatedMachine {
     func membershipChanged() { replica.wake() }
 
     func removed() {
-        replica.lose()
+        replica.markLost()
         machine = QuorumMachine(limits: machine.limits)
         effects.removeAll()
         node.quorum.removeMember(queue)
@@ -446,17 +446,21 @@ final class QuorumMember: ReplicatedMachine {
         defer { effects.removeAll() }
         guard replica.isLeader else { return }
         // The order matters: refusals go before confirms, and answers before the deliveries that belong to them.
-        for place in effects.gaps { tell(place.node, place.incarnation) { $0.gap(place.number) } }
-        for answer in effects.answers { tell(answer.place.node, answer.place.incarnation) { $0.answer(answer) } }
+        for place in effects.gaps { sendReply(to: place.node, incarnation: place.incarnation) { $0.gap(place.number) } }
+        for answer in effects.answers {
+            sendReply(to: answer.place.node, incarnation: answer.place.incarnation) { $0.answer(answer) }
+        }
         for place in effects.confirmed {
             let refusals = machine.refusals(before: place)
-            tell(place.node, place.incarnation) {
+            sendReply(to: place.node, incarnation: place.incarnation) {
                 for number in refusals { $0.refused(number) }
                 $0.confirmed(place.number)
             }
         }
         // order-free: `effects.ended` is an array.
-        for ended in effects.ended { tell(ended.node, ended.incarnation) { $0.gone(ended.consumer) } }
+        for ended in effects.ended {
+            sendReply(to: ended.node, incarnation: ended.incarnation) { $0.gone(ended.consumer) }
+        }
         emitDeliveries()
         sendReplies()
     }
@@ -477,11 +481,13 @@ final class QuorumMember: ReplicatedMachine {
             } else {
                 sentBytesByNode[delivery.node, default: 0] += Int(delivery.message.byteCount)
                 effects.withBytes(of: delivery.message) { bytes in
-                    tell(delivery.node, delivery.incarnation) { $0.delivery(delivery, bytes) }
+                    sendReply(to: delivery.node, incarnation: delivery.incarnation) { $0.delivery(delivery, bytes) }
                 }
             }
         }
-        for (node, incarnation, consumer) in heldBackConsumers { tell(node, incarnation) { $0.more(consumer) } }
+        for (node, incarnation, consumer) in heldBackConsumers {
+            sendReply(to: node, incarnation: incarnation) { $0.more(consumer) }
+        }
     }
 
     /// Hands a delivery to a consumer of this node, unless the consumer is from before the node's restart.
@@ -494,7 +500,7 @@ final class QuorumMember: ReplicatedMachine {
     }
 
     /// Sends a reply to a node: to this node at once, to others together with the other replies of this tick.
-    func tell(_ origin: UInt32, _ incarnation: UInt64, _ write: (inout QuorumReply) -> Void) {
+    func sendReply(to origin: UInt32, incarnation: UInt64, _ write: (inout QuorumReply) -> Void) {
         if origin == node.number {
             var reply = QuorumReply(to: origin, incarnation: incarnation)
             write(&reply)

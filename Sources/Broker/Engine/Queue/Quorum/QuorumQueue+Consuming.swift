@@ -9,7 +9,7 @@ extension QuorumQueue {
         switch request {
         case .declareQueue: askForCount(origin)
         case .purgeQueue:
-            ask(QuorumRequest(kind: .purge, origin: origin)) { $0.purge() }
+            addRequest(QuorumRequest(kind: .purge, origin: origin)) { $0.purge() }
         case .consume(_, let consume, let prefetch): return try attach(consume, prefetch, origin)
         case .get(_, let isAutomaticAck):
             try checkGetIsSupported()
@@ -44,7 +44,7 @@ extension QuorumQueue {
     /// have published before.
     private func askForCount(_ origin: Origin) {
         // `deleteIf` deletes nothing: it only asks whether the queue may be deleted, and its answer has the count.
-        ask(QuorumRequest(kind: .count, origin: origin)) { $0.deleteIf(unused: false, empty: false) }
+        addRequest(QuorumRequest(kind: .count, origin: origin)) { $0.deleteIf(unused: false, empty: false) }
     }
 
     /// The counts that the local member knows, which may be slightly out of date. Without a local member, the counts
@@ -80,7 +80,7 @@ extension QuorumQueue {
         subscriptions[subscription.id] = subscription
         node.quorum.note(subscription.id, of: channel, self)
         let prefetch = consumer.isAutomaticAck ? Limits.quorumAutomaticAckWindow : consumer.prefetch
-        ask(QuorumRequest(kind: .attach(subscription), origin: origin)) {
+        addRequest(QuorumRequest(kind: .attach(subscription), origin: origin)) {
             $0.attach(
                 subscription.id, tag: consumer.tag.utf8, prefetch: UInt32(clamping: prefetch),
                 isExclusive: consumer.isExclusive, isAutomaticAck: consumer.isAutomaticAck, priority: consumer.priority)
@@ -102,7 +102,7 @@ extension QuorumQueue {
             if case .channel(let channel) = origin { node.quorum.note(id, of: channel, self) }
         }
         guard let subscription = subscriptions[id] else { return .empty }
-        ask(QuorumRequest(kind: .get(subscription, isAutomaticAck: isAutomaticAck), origin: origin)) {
+        addRequest(QuorumRequest(kind: .get(subscription, isAutomaticAck: isAutomaticAck), origin: origin)) {
             $0.get(id, isAutomaticAck: isAutomaticAck, isKnown: subscription.isAttached)
         }
         return nil
@@ -115,10 +115,10 @@ extension QuorumQueue {
 
     /// Completes the request with this command number. The meaning of `value` and `second` depends on the answer; see
     /// `QuorumAnswer`.
-    func answered(_ number: UInt64, _ answer: QuorumAnswer, _ value: UInt64, _ second: UInt64) {
+    func completeRequest(_ number: UInt64, _ answer: QuorumAnswer, _ value: UInt64, _ second: UInt64) {
         guard let place = requests.firstIndex(where: { $0.number == number }) else { return }
         let request = requests.remove(at: place).request
-        forgetSent()
+        discardAppliedBatches()
         switch (request.kind, answer) {
         case (.count, .mayDelete):
             readyCount = Int(clamping: value)
@@ -175,7 +175,7 @@ extension QuorumQueue {
             // Another consumer has subscribed as exclusive while this node could not be reached.
             return consumer.channel.queueDeleted(under: consumer)
         }
-        node.answer(origin, .failed(node.exclusiveUse(queue)))
+        node.answer(origin, .failed(node.exclusiveUseError(queue)))
     }
 
     private func answerEmptyGet(of subscription: QuorumSubscription, for origin: Origin) {
@@ -193,8 +193,8 @@ extension QuorumQueue {
         // If the channel has ended before the answer came, the message is requeued when its pseudo-consumer ends.
         guard subscriptions[subscription.id] === subscription else { return node.answer(origin, .empty) }
         subscription.isAttached = true
-        subscription.got[sequence] = (origin, readyCount, isAutomaticAck)
-        if let delivery = subscription.early.removeValue(forKey: sequence) {
+        subscription.pendingGets[sequence] = (origin, readyCount, isAutomaticAck)
+        if let delivery = subscription.earlyDeliveries.removeValue(forKey: sequence) {
             delivery.message.withUnsafeBytes { answerGet(subscription, sequence, delivery.count, $0) }
         }
     }
@@ -211,9 +211,9 @@ extension QuorumQueue {
         // If a client still waits for the first subscription, the new one answers it.
         let origin = removeAttachRequest(for: subscription) ?? origin
         forget(subscription)
-        tell { $0.end(subscription.id, delivered: subscription.delivered) }
+        addCommand { $0.end(subscription.id, delivered: subscription.delivered) }
         // A `basic.get` that still waits for its delivery will not receive it any more.
-        for (_, pendingGet) in subscription.got.sorted(by: { $0.key < $1.key }) {
+        for (_, pendingGet) in subscription.pendingGets.sorted(by: { $0.key < $1.key }) {
             node.answer(pendingGet.origin, .empty)
         }
         guard let consumer = subscription.consumer, consumer.subscription == subscription.id, !consumer.isCancelled,
@@ -231,7 +231,7 @@ extension QuorumQueue {
         }
         guard let place else { return nil }
         let origin = requests.remove(at: place).request.origin
-        forgetSent()
+        discardAppliedBatches()
         return origin
     }
 
@@ -285,13 +285,13 @@ extension QuorumQueue {
     private func answerGet(
         _ subscription: QuorumSubscription, _ sequence: UInt64, _ count: UInt32, _ message: UnsafeRawBufferPointer
     ) {
-        if subscription.got[sequence] == nil, isGetting(subscription) {
+        if subscription.pendingGets[sequence] == nil, isGetting(subscription) {
             // A new leader may send the old leader's delivery before the answer that says which request it is for.
-            subscription.early[sequence] = QuorumSubscription.Pending(
+            subscription.earlyDeliveries[sequence] = QuorumSubscription.Pending(
                 sequence: sequence, count: count, message: Array(message))
             return
         }
-        guard let pendingGet = subscription.got.removeValue(forKey: sequence),
+        guard let pendingGet = subscription.pendingGets.removeValue(forKey: sequence),
             let entry = entry(sequence, count, message, subscription.id)
         else {
             settle(subscription.id, sequence, .requeue)
@@ -310,9 +310,9 @@ extension QuorumQueue {
 
     /// Requeues the `basic.get` deliveries that arrived ahead of their answer, once no request is waiting for them.
     private func requeueEarlyDeliveries(_ subscription: QuorumSubscription) {
-        guard !subscription.early.isEmpty, !isGetting(subscription) else { return }
-        let sequences = subscription.early.keys.sorted()
-        subscription.early = [:]
+        guard !subscription.earlyDeliveries.isEmpty, !isGetting(subscription) else { return }
+        let sequences = subscription.earlyDeliveries.keys.sorted()
+        subscription.earlyDeliveries = [:]
         for sequence in sequences { settle(subscription.id, sequence, .requeue) }
     }
 
@@ -357,7 +357,7 @@ extension QuorumQueue {
     // MARK: Ending
 
     /// Answers a request that was still waiting when the queue was deleted.
-    func isGone(for request: QuorumRequest) {
+    func answerAfterDeletion(_ request: QuorumRequest) {
         // The deliveries were deleted with the queue, so the transaction has nothing to settle here and may go ahead.
         if case .prepare(let preparation) = request.kind { return preparation.answered(isWhole: true, in: node) }
         node.answer(request.origin, .failed(.noQueue(queue.name, queue.virtualHost.name)))
@@ -367,7 +367,7 @@ extension QuorumQueue {
         guard let subscription = subscriptions[consumer.subscription] else { return }
         guard consumer.unacked > 0 else { return end(subscription.id) }
         // The client may still settle what it holds. The consumer ends with the last settlement.
-        tell { $0.detach(subscription.id, delivered: subscription.delivered) }
+        addCommand { $0.detach(subscription.id, delivered: subscription.delivered) }
         subscription.dropPending()
     }
 
@@ -377,6 +377,6 @@ extension QuorumQueue {
         forget(subscription)
         // A shutdown is not the client's fault, so report nothing as delivered. The requeued messages then do not count
         // towards the delivery limit.
-        tell { $0.end(id, delivered: node.isShuttingDown ? 0 : subscription.delivered) }
+        addCommand { $0.end(id, delivered: node.isShuttingDown ? 0 : subscription.delivered) }
     }
 }

@@ -2,7 +2,7 @@
 extension QuorumQueue {
     /// Adds one command. `CommitWaiter.partEnded` tells the waiter when it has been applied.
     func enqueue(for waiter: any CommitWaiter, _ write: (inout QuorumBatch) -> Void) {
-        finishSettling()
+        flushSettlements()
         commits.append((command(write), waiter))
     }
 
@@ -10,6 +10,6 @@ extension QuorumQueue {
     func prepare(
         _ number: UInt64, _ consumer: UInt64, _ ranges: [ClosedRange<UInt64>], for preparation: Preparation
     ) {
-        ask(QuorumRequest(kind: .prepare(preparation), origin: .node)) { $0.prepare(number, consumer, ranges) }
+        addRequest(QuorumRequest(kind: .prepare(preparation), origin: .node)) { $0.prepare(number, consumer, ranges) }
     }
 }

@@ -93,16 +93,16 @@ final class QuorumQueue {
     }
 
     /// Adds a command that the queue answers.
-    func ask(_ request: QuorumRequest, _ write: (inout QuorumBatch) -> Void) {
-        finishSettling()
+    func addRequest(_ request: QuorumRequest, _ write: (inout QuorumBatch) -> Void) {
+        flushSettlements()
         // Record the request first, because `command` may begin a batch, whose floor must not be above this request.
         requests.append((nextCommand, request))
         _ = command(write)
     }
 
     /// Adds a command that the queue does not answer.
-    func tell(_ write: (inout QuorumBatch) -> Void) {
-        finishSettling()
+    func addCommand(_ write: (inout QuorumBatch) -> Void) {
+        flushSettlements()
         _ = command(write)
     }
 
@@ -115,7 +115,7 @@ final class QuorumQueue {
             settling = nil
             return
         }
-        finishSettling()
+        flushSettlements()
         sendBatch()
         guard isRetryDue else { return }
         retryAt = nil
@@ -164,7 +164,7 @@ final class QuorumQueue {
     }
 
     /// A timer of this queue has fired.
-    func timeIsDue() {
+    func timerFired() {
         // Timers are never cancelled, so ignore one that has been superseded.
         guard let due = timerDeadline, due <= node.now else { return }
         timerDeadline = nil
@@ -217,7 +217,7 @@ final class QuorumQueue {
     }
 
     /// Adopts the limits and the dead-letter target of a new policy. The leader then puts the limits into the log.
-    func limit(_ limits: QuorumLimits, deadLetters: DeadLetterTarget?) {
+    func setLimits(_ limits: QuorumLimits, deadLetters: DeadLetterTarget?) {
         self.limits = limits
         self.deadLetters = deadLetters
         member?.limitsChanged()
@@ -234,7 +234,7 @@ final class QuorumQueue {
     /// Sends all further commands to this leader, and repeats what may have been lost. Nil means that no leader is
     /// known.
     private func adoptLeader(_ leader: UInt32?) {
-        target.leads(leader)
+        target.setLeader(leader)
         if leader != nil { resendEverything() }
     }
 
@@ -252,7 +252,7 @@ final class QuorumQueue {
     /// Called when a node sends a reply that only a leader sends. If that node was not known to lead, all waiting
     /// batches are now sent to it.
     private func noteReplyFromLeader(_ leader: UInt32) {
-        let isNewlyKnown = target.hasAnswered(leader)
+        let isNewlyKnown = target.recordReply(from: leader)
         // Until now the node has been sent only the first batch.
         guard isNewlyKnown, sentBatches.count > 1 else { return }
         retryAt = node.now
@@ -261,7 +261,7 @@ final class QuorumQueue {
 
     /// A node cannot be reached any more.
     func peerDown(_ peer: UInt32) {
-        if target.node == peer { target.leads(nil) }
+        if target.node == peer { target.setLeader(nil) }
         // Without a local member, no event announces the next leader, and the lost node may have been the leader
         // without this node knowing.
         if member == nil { resendEverything() }
@@ -296,7 +296,7 @@ final class QuorumQueue {
             case .more(let id): if let subscription = subscriptions[id] { leaderHoldsMore(for: subscription) }
             case .inDoubt(let name): node.rollForward.outbox(for: .queue(queue.id), in: node).ask(about: name)
             case .redirect(let node): redirected(to: node, by: leader)
-            case .answer(let number, let answer, let value, let second): answered(number, answer, value, second)
+            case .answer(let number, let answer, let value, let second): completeRequest(number, answer, value, second)
             case .delivery(let consumer, let sequence, let count, let message):
                 receive(consumer, sequence, count: count, message)
             }
@@ -311,7 +311,7 @@ final class QuorumQueue {
         if leader == sender { return adoptLeader(leader) }
         guard target.node == sender || target.node == nil else { return }
         if leader == 0 || !node.replicas.upNodes.contains(leader) {
-            target.leads(nil)
+            target.setLeader(nil)
             if retryAt != nil { retryLater() }
         } else if leader != target.node {
             adoptLeader(leader)
@@ -322,7 +322,7 @@ final class QuorumQueue {
         guard number > confirmed, number < nextCommand else { return }
         confirmed = number
         restartRetryTimer()
-        forgetSent()
+        discardAppliedBatches()
         while let run = publishes.popFirst(through: number) { answerPublisher(of: run, isRefused: false) }
         while let commit = commits.first, commit.number <= number {
             commits.removeFirst()
@@ -342,7 +342,7 @@ final class QuorumQueue {
     }
 
     /// Forgets applied batches. A batch with an open request stays, because its answer may be lost.
-    func forgetSent() {
+    func discardAppliedBatches() {
         let firstOpenRequest = requests.first?.number ?? .max
         while let batch = sentBatches.first, batch.last <= confirmed, batch.last < firstOpenRequest {
             sentBatches.removeFirst()
@@ -403,7 +403,7 @@ final class QuorumQueue {
 
     /// Makes a commit wait until all commands so far have been applied. Returns false if there is nothing to wait for.
     func commit(_ end: TransactionEnd) -> Bool {
-        finishSettling()
+        flushSettlements()
         let lastCommand = nextCommand - 1
         guard !isDeleted, lastCommand > confirmed else { return false }
         commits.append((lastCommand, end))
@@ -433,14 +433,14 @@ final class QuorumQueue {
             settling?.sequences = run.sequences.lowerBound...sequence
             return true
         }
-        finishSettling()
+        flushSettlements()
         settling = (consumer, how, sequence...sequence)
         noteBusy()
         return true
     }
 
     /// Turns the settlements that were held back for merging into a command.
-    func finishSettling() {
+    func flushSettlements() {
         guard let run = settling else { return }
         settling = nil
         _ = command { $0.settle(run.consumer, run.how, run.sequences) }
@@ -463,6 +463,6 @@ final class QuorumQueue {
         // The waiting publishes count as confirmed, as in a classic queue: their messages were deleted, not lost.
         while let run = publishes.popFirst(through: .max) { answerPublisher(of: run, isRefused: false) }
         while let commit = commits.popFirst() { commit.end.partEnded(isDone: true, in: node) }
-        while let (_, request) = requests.popFirst() { isGone(for: request) }
+        while let (_, request) = requests.popFirst() { answerAfterDeletion(request) }
     }
 }

@@ -33,10 +33,10 @@ final class QuorumSubscription {
     var isFull = false
     /// For `basic.get`, by sequence: the request that gets the delivery, how many ready messages are left, and whether
     /// it is acknowledged automatically.
-    var got: [UInt64: (origin: Origin, ready: Int, isAutomaticAck: Bool)] = [:]
+    var pendingGets: [UInt64: (origin: Origin, ready: Int, isAutomaticAck: Bool)] = [:]
 
     /// For `basic.get`: deliveries that came before the answer that says which request they are for.
-    var early: [UInt64: Pending] = [:]
+    var earlyDeliveries: [UInt64: Pending] = [:]
 
     init(id: UInt64, owner: Origin, consumer: Consumer?) {
         self.id = id

@@ -31,14 +31,14 @@ struct QuorumTarget {
     }
 
     /// Sets the leader; nil if none is known.
-    mutating func leads(_ leader: UInt32?) {
+    mutating func setLeader(_ leader: UInt32?) {
         node = leader
         isKnown = leader != nil
         isAnswerDue = false
     }
 
     /// Records a reply that only a leader sends. Returns true if no leader was known until now.
-    mutating func hasAnswered(_ leader: UInt32) -> Bool {
+    mutating func recordReply(from leader: UInt32) -> Bool {
         isAnswerDue = false
         guard !isKnown else { return false }
         node = leader

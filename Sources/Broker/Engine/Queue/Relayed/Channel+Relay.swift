@@ -9,7 +9,7 @@ extension Channel {
         guard let (key, ids, kind) = RelayPublish.decode(payload), let relays = node.cluster?.relays else {
             return nil
         }
-        if let cachedRoute = lastRoute, cachedRoute.answers(payload, version: node.topology.version) {
+        if let cachedRoute = lastRoute, cachedRoute.matches(payload, version: node.topology.version) {
             return (cachedRoute, key)
         }
         // Deleted queues are left out. A queue that has moved to another node stays in the route: a message for it is
@@ -40,7 +40,8 @@ extension Channel {
     func settleRelayed(_ delivery: UnackedDelivery, _ settlement: Settlement) -> UInt32? {
         // order-free: at most one relay has this number.
         guard let relay = connection.relays.values.first(where: { $0.number == delivery.entry.relay }),
-            let relayChannel = relay.known(reference), relay.settle(delivery, settlement, on: relayChannel)
+            let relayChannel = relay.existingChannel(for: reference),
+            relay.settle(delivery, settlement, on: relayChannel)
         else { return nil }
         return relay.home
     }

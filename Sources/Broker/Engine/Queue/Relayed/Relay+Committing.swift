@@ -50,16 +50,16 @@ extension Relay {
     // MARK: Ended clients
 
     /// The client's channel has closed, but its commit still has to settle deliveries from this home. Cancels the
-    /// consumers and returns the relay's channel, which stays open until `letGo`. Nil if there is none.
-    func keep(_ client: ChannelReference) -> RelayChannel? {
-        guard let channel = known(client), !channel.isClosing else { return nil }
+    /// consumers and returns the relay's channel, which stays open until `closeKeptChannel`. Nil if there is none.
+    func keepChannelOpen(for client: ChannelReference) -> RelayChannel? {
+        guard let channel = existingChannel(for: client), !channel.isClosing else { return nil }
         channel.isKept = true
         for tag in channel.consumers.sortedNames { send(BasicCancel(consumerTag: tag), on: channel) }
         return channel
     }
 
-    /// Ends what `keep` began, once the settlements have been sent: commits them and closes the channel.
-    func letGo(_ channel: RelayChannel) {
+    /// Ends what `keepChannelOpen` began, once the settlements have been sent: commits them and closes the channel.
+    func closeKeptChannel(_ channel: RelayChannel) {
         guard !isOver else { return }
         channel.isKept = false
         if channel.isUncommitted, !channel.isClosing { commit(channel, for: nil) }

@@ -93,7 +93,7 @@ extension Relay {
     private func deletionConfirmed(messages: Int, on channel: RelayChannel) {
         guard let question = channel.question else { return }
         channel.question = nil
-        question.relayed.hasBeenDeleted(.removed(messages: messages), for: question.origin)
+        question.relayed.answerOnceDeleted(.removed(messages: messages), for: question.origin)
         if channel.client == nil { close(channel) }
     }
 
@@ -220,7 +220,7 @@ extension Relay {
             _ = try reader.readShortBytes()  // exchange
             _ = try reader.readShortBytes()  // routing key
             let key = Array(payload[keyStart..<payload.count - reader.remaining])
-            if !isDelivery { channel.question?.relayed.heard(readyCount: Int(try reader.readUInt32())) }
+            if !isDelivery { channel.question?.relayed.updateReadyCount(Int(try reader.readUInt32())) }
             guard reader.remaining == 0 || channel.isClosing else { throw .malformed }
             channel.content = RelayChannel.Content(
                 purpose: isDelivery ? .delivery(consumer) : .answer, tag: tag, isRedelivered: isRedelivered,

@@ -86,12 +86,14 @@ final class Relay {
             channel.isTransactional = true
             send(TxSelect(), on: channel)
         }
-        if client.channelPrefetch != channel.channelPrefetch { limit(channel, to: client.channelPrefetch) }
+        if client.channelPrefetch != channel.channelPrefetch {
+            setChannelPrefetch(on: channel, to: client.channelPrefetch)
+        }
         return channel
     }
 
     /// The relay's channel for a client's channel, if there is one.
-    func known(_ reference: ChannelReference) -> RelayChannel? { byClient[reference] }
+    func existingChannel(for reference: ChannelReference) -> RelayChannel? { byClient[reference] }
 
     /// Opens a channel that belongs to no client, for one request of the control plane or for a `TransactionOutbox`.
     func openForControl() -> RelayChannel { open(preferring: 1, for: nil, lastEarlierTag: 0) }
@@ -161,7 +163,7 @@ final class Relay {
 
     /// Passes a channel-wide prefetch on to the home. Each home applies it to its own queues, so a channel that
     /// consumes from several nodes may get `count` deliveries from each node.
-    func limit(_ channel: RelayChannel, to count: Int) {
+    func setChannelPrefetch(on channel: RelayChannel, to count: Int) {
         channel.channelPrefetch = count
         send(BasicQos(prefetchCount: UInt16(clamping: count), global: true), on: channel)
     }
@@ -174,8 +176,10 @@ final class Relay {
     }
 
     /// Makes the home wait until it knows this queue before it reads the frames that follow.
-    func needs(_ queue: Queue) { if !queue.isForReplies { needs(queue.mirroring?.index ?? queue.id) } }
-    func needs(_ index: UInt64) { neededIndex = max(neededIndex, index) }
+    func requireMetadata(for queue: Queue) {
+        if !queue.isForReplies { requireMetadata(upTo: queue.mirroring?.index ?? queue.id) }
+    }
+    func requireMetadata(upTo index: UInt64) { neededIndex = max(neededIndex, index) }
 
     func noteSending() {
         guard !isSendScheduled else { return }
@@ -189,7 +193,7 @@ final class Relay {
         if mayBeUncommitted { commitPendingSettlements() }
         sendOutbox()
         reportIfClientIsGone()
-        if let transactions, !isBackedUp { transactions.hasRoom() }
+        if let transactions, !isBackedUp { transactions.relayHasRoomAgain() }
         if isHoldingReader, waitingBytes < Limits.relayWaitingBytes / 2, channels.count < Limits.relayChannels {
             resumeReading()
         }
@@ -221,7 +225,7 @@ final class Relay {
 
     /// Schedules sending to continue, because the chunk that the outbox waited for has been read from disk.
     private func resumeAfterChunkRead() {
-        node.later(
+        node.scheduleTask(
             .control { [self] _ in
                 outbox.fetched()
                 noteSending()
@@ -230,9 +234,9 @@ final class Relay {
     }
 
     private func resumeReading() {
-        guard !node.alarms.isShort else { return }
+        guard !node.alarms.isRaised else { return }
         isHoldingReader = false
-        connection?.memoryIsFree()
+        connection?.resumePublishing()
     }
 
     /// Memory of the buffers, without the messages themselves.
@@ -285,7 +289,7 @@ final class Relay {
     private func canReadAnswers(sentAt index: UInt64) -> Bool { deferredBytes.isEmpty && index <= node.topology.index }
 
     /// Reads the bytes that have waited for this node's metadata to catch up with the home's.
-    func feed() {
+    func readDeferredBytes() {
         guard !deferredBytes.isEmpty, !isOver else { return }
         guard deferredIndex <= node.topology.index else { return relays.waitForMetadata(number) }
         let bytes = deferredBytes
@@ -380,7 +384,7 @@ final class Relay {
                 delivery.consumer.isAutomaticAck || isQueueStillAtHome(of: delivery.consumer)
             else {
                 deliveries.removeFirst()
-                giveBack(delivery.entry, on: delivery.channel, isAutomaticAck: delivery.consumer.isAutomaticAck)
+                requeueUnseen(delivery.entry, on: delivery.channel, isAutomaticAck: delivery.consumer.isAutomaticAck)
                 continue
             }
             guard client.canTakeDelivery(below: Limits.relayedBytesPerTick) else {
@@ -413,7 +417,7 @@ final class Relay {
         // the home is still waiting for the grant.
         guard isHeldUp else { return grantWindow() }
         // Handle the held-up frames later. They end consumers, and the caller may be iterating over the consumers.
-        node.later(
+        node.scheduleTask(
             .control { [self] _ in
                 if isHeldUp, !isOver { receiveDeferred([]) }
                 return true
@@ -421,7 +425,7 @@ final class Relay {
     }
 
     /// Requeues a delivery that the client has not seen.
-    func giveBack(_ entry: QueueEntry, on channel: RelayChannel, isAutomaticAck: Bool) {
+    func requeueUnseen(_ entry: QueueEntry, on channel: RelayChannel, isAutomaticAck: Bool) {
         node.store.release(entry.record)
         guard !channel.isClosing, !isAutomaticAck else { return }
         send(BasicReject(deliveryTag: entry.sequence, requeue: true), on: channel)
@@ -484,7 +488,7 @@ final class Relay {
     private func abandon(_ channel: RelayChannel) -> Int {
         let allConsumers = (Array(channel.consumers.values) + channel.attaching.values).sorted { $0.tag < $1.tag }
         let question = channel.question
-        let unconfirmedPublishes = channel.allUnconfirmed()
+        let unconfirmedPublishes = channel.removeAllUnconfirmed()
         channel.isClosing = true
         let client = channel.client.flatMap(node.channel)
         drop(channel)
@@ -496,7 +500,7 @@ final class Relay {
                 client?.queueDeleted(under: consumer)
             }
         }
-        if let question { question.relayed.isDown(for: question) }
+        if let question { question.relayed.retryOrFail(question) }
         return unconfirmedPublishes.count
     }
 

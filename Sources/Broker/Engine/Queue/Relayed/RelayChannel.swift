@@ -108,5 +108,5 @@ final class RelayChannel {
     }
 
     /// Removes all publishes that the home has not confirmed, and returns the client's numbers for them.
-    func allUnconfirmed() -> [UInt64] { confirmed(.max, multiple: true) }
+    func removeAllUnconfirmed() -> [UInt64] { confirmed(.max, multiple: true) }
 }

@@ -39,7 +39,8 @@ final class RelayedQueue {
 
     /// The relay to the home and its channel for a client's channel; nil if there is none or it is closing.
     private func openRelayChannel(for channel: Channel) -> (relay: Relay, channel: RelayChannel)? {
-        guard let relay = channel.connection.relays[home], let relayChannel = relay.known(channel.reference),
+        guard let relay = channel.connection.relays[home],
+            let relayChannel = relay.existingChannel(for: channel.reference),
             !relayChannel.isClosing
         else { return nil }
         return (relay, relayChannel)
@@ -66,7 +67,7 @@ final class RelayedQueue {
             return
         }
         let relayChannel = relay.channel(for: channel)
-        for queue in queues { relay.needs(queue) }
+        for queue in queues { relay.requireMetadata(for: queue) }
         // Confirm mode cannot be turned off, so every publish that the home will confirm has a number to record here.
         if let number {
             expectConfirm(number, for: queues, on: relayChannel)
@@ -112,7 +113,7 @@ final class RelayedQueue {
         _ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue], on relayChannel: RelayChannel,
         of relay: Relay, kind: PublishKind = .ordinary
     ) {
-        for queue in queues { relay.needs(queue) }
+        for queue in queues { relay.requireMetadata(for: queue) }
         node.store.memory.retain(record)
         relay.outbox.append(
             record, bodyBytes: message.bodyBytes, for: queues.map(\.id), on: relayChannel.number, kind: kind)
@@ -132,7 +133,7 @@ final class RelayedQueue {
     func answerWhenPublished(_ request: UInt64) {
         guard let relayChannel = publishing.take() else {
             let failure = NodeAnswer.failed(downException)
-            return node.later(
+            return node.scheduleTask(
                 .control { node in
                     node.answerControl(request, failure)
                     return true
@@ -166,7 +167,7 @@ final class RelayedQueue {
     }
 
     /// Whether the home will report the end of a consumer. It does so after the consumer's last deliveries.
-    func willTellEnd(of consumer: Consumer) -> Bool {
+    func homeWillReportEnd(of consumer: Consumer) -> Bool {
         openRelayChannel(for: consumer.channel)?.channel.consumers[consumer.tag] === consumer
     }
 
@@ -180,7 +181,7 @@ final class RelayedQueue {
         else {
             return
         }
-        relay.needs(queue)
+        relay.requireMetadata(for: queue)
         relayChannel.attaching[consumer.tag] = consumer
         setPrefetch(consumer.prefetch, on: relayChannel, of: relay)
         relay.send(
@@ -229,7 +230,7 @@ final class RelayedQueue {
         -> NodeAnswer?
     {
         let relayChannel = client.map(relay.channel) ?? relay.openForControl()
-        relay.needs(queue)
+        relay.requireMetadata(for: queue)
         relayChannel.question = RelayChannel.Question(queue: queue, relayed: self, origin: origin, request: request)
         switch request {
         case .declareQueue: relay.send(QueueDeclare(queue: queue.name, passive: true), on: relayChannel)
@@ -275,7 +276,7 @@ final class RelayedQueue {
     }
 
     /// Retries or answers a request whose home went down before replying.
-    func isDown(for question: RelayChannel.Question) {
+    func retryOrFail(_ question: RelayChannel.Question) {
         let hasMoved = queue.isDeleted || queue.relayed !== self
         if let request = question.request, hasMoved || hasSuccessor {
             return askAgain(request, from: question.origin)
@@ -285,12 +286,12 @@ final class RelayedQueue {
         node.answer(question.origin, isCancel ? .done : .failed(downException))
     }
 
-    func heard(readyCount: Int) { self.readyCount = readyCount }
+    func updateReadyCount(_ readyCount: Int) { self.readyCount = readyCount }
 
     // MARK: Deletion
 
     /// The home has deleted the queue. The request is answered when the deletion is applied here too.
-    func hasBeenDeleted(_ answer: NodeAnswer, for origin: Origin) {
+    func answerOnceDeleted(_ answer: NodeAnswer, for origin: Origin) {
         if queue.isDeleted { node.answer(origin, answer) } else { queue.deletionsAwaited.append((origin, answer)) }
     }
 }

@@ -152,7 +152,7 @@ final class Relays {
         waiting.removeAll(keepingCapacity: true)
         for number in numbers {
             ends[number]?.feed()
-            own[number]?.feed()
+            own[number]?.readDeferredBytes()
         }
     }
 

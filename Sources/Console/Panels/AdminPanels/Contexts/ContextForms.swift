@@ -27,7 +27,8 @@ extension Form {
             .flag(.readOnly, false).hint("blocks all changes to this broker"),
             .flag(.plainHTTP, false).hint("to a remote host; the password is sent unencrypted"),
         ]
-        var form = leading("Add a context", verb: "Save", fields: filled ?? fields, at: now) { fields throws(Problem) in
+        var form = withNextStep("Add a context", verb: "Save", fields: filled ?? fields, at: now) {
+            fields throws(Problem) in
             let request = try saveRequest(fields, beside: existingContexts)
             return { _ in [.request(request)] }
         }
@@ -70,7 +71,7 @@ extension Form {
             do { address = try BrokerAddress(String(word), allowsInsecure: isPlain) } catch {
                 throw Problem(.address, error.description)
             }
-            if address.showsPassword, !isPlain {
+            if address.sendsPasswordUnencrypted, !isPlain {
                 throw Problem(.plainHTTP, "\(address.name) is another machine: use https, or allow plain HTTP")
             }
             urls.append(isPlain ? address.url(like: "http://") : address.urls[0])

@@ -15,7 +15,7 @@ package struct ContextList: Sendable {
     package var polledSince: Duration?
 
     init(_ broker: BrokerSettings) {
-        lines = broker.contexts.map { ContextLine(label: $0, isShown: $0.name == broker.context?.name) }
+        lines = broker.contexts.map { ContextLine(label: $0, isCurrent: $0.name == broker.context?.name) }
     }
 
     /// Adds lines for the contexts that have none. Polling then restarts for all of them.
@@ -32,12 +32,12 @@ package struct ContextList: Sendable {
         guard let index = lines.firstIndex(where: { $0.label.name == context }) else { return }
         lines[index].answeredAt = now
         switch result {
-        case .success(let glance):
-            lines[index].glance = glance
+        case .success(let summary):
+            lines[index].summary = summary
             lines[index].sampledAt = now
             lines[index].error = nil
             lines[index].points.removeAll { now - $0.time > Self.chartSpan }
-            lines[index].points.append(ContextLine.Point(time: now, overview: glance.overview))
+            lines[index].points.append(ContextLine.Point(time: now, overview: summary.overview))
         case .failure(let error):
             lines[index].error = error
             // An empty point keeps the chart from repeating the last figures.
@@ -86,9 +86,9 @@ package struct ContextLine: Sendable {
 
     package let label: ContextLabel
     /// Whether this is the current context, whose broker the other panels show.
-    package let isShown: Bool
+    package let isCurrent: Bool
     /// The last figures, and when they arrived.
-    package var glance: BrokerSummary?
+    package var summary: BrokerSummary?
     package var sampledAt: Duration?
     /// Why the last attempt failed; nil if it succeeded.
     package var error: EndpointError?
@@ -98,11 +98,11 @@ package struct ContextLine: Sendable {
     package var points: [Point] = []
 
     /// The endpoint that answered, or else the first one.
-    package var address: String { glance?.endpoint ?? label.address }
+    package var address: String { summary?.endpoint ?? label.address }
 
     /// The alarms of its nodes, each kind once; nil if they are unknown.
     package var alarms: [String]? {
-        guard let nodes = glance?.nodes else { return nil }
+        guard let nodes = summary?.nodes else { return nil }
         let alarms = Set(nodes.flatMap(NodeRows.alarms)).sorted()
         // Without statistics from any node, an empty list does not mean that there is no alarm.
         return alarms.isEmpty && !nodes.contains(where: \.hasFigures) ? nil : alarms
@@ -116,8 +116,8 @@ package struct ContextLine: Sendable {
         case _?: return .unreachable
         case nil: break
         }
-        guard let glance else { return .waiting }
-        if let nodes = glance.nodes, nodes.contains(where: { $0.running == false }) { return .nodeDown }
+        guard let summary else { return .waiting }
+        if let nodes = summary.nodes, nodes.contains(where: { $0.running == false }) { return .nodeDown }
         guard let alarms else { return .answers }
         return alarms.isEmpty ? .ok : .alarm
     }
@@ -126,7 +126,8 @@ package struct ContextLine: Sendable {
     package var problems: [Verdict.Line] {
         Verdict(
             ProblemLog(
-                nodes: glance?.nodes ?? [], contactFailure: error?.contextWords, at: (answeredAt ?? .zero) / .seconds(1)
+                nodes: summary?.nodes ?? [], contactFailure: error?.contextWords,
+                at: (answeredAt ?? .zero) / .seconds(1)
             )
         ).alarms
     }
@@ -155,7 +156,7 @@ extension ContextLine: Encodable {
         try container.encode(address, forKey: .endpoint)
         try container.encode(health.rawValue, forKey: .health)
         try container.encodeIfPresent(error?.contextWords, forKey: .error)
-        try container.encodeIfPresent(glance?.overview, forKey: .overview)
-        try container.encodeIfPresent(glance?.nodes, forKey: .nodes)
+        try container.encodeIfPresent(summary?.overview, forKey: .overview)
+        try container.encodeIfPresent(summary?.nodes, forKey: .nodes)
     }
 }

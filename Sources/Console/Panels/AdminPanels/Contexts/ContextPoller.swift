@@ -5,7 +5,8 @@ package import WarrenPanelKit
 
 extension PanelEffect {
     /// The effect that stores the result of polling a context, and refreshes the list of contexts.
-    package static func glance(of context: String, _ result: Result<BrokerSummary, EndpointError>) -> PanelEffect {
+    package static func storeSummary(of context: String, _ result: Result<BrokerSummary, EndpointError>) -> PanelEffect
+    {
         ContextsPanel.update { own, state in
             own.contextList = state.contextList
             own.contextList?.receive(result, of: context, at: state.now)
@@ -34,7 +35,7 @@ private final class ContextPoller: Worker {
             tasks = [:]
             for name in names {
                 tasks[name] = Task { [services] in
-                    await services.watchContext(name) { services.post([.glance(of: name, $0)]) }
+                    await services.watchContext(name) { services.post([.storeSummary(of: name, $0)]) }
                 }
             }
         }

@@ -13,8 +13,8 @@ struct ContextRow: Sendable {
     fileprivate var age: Duration?
     fileprivate var isOld = false
 
-    fileprivate var overview: Overview? { line.glance?.overview }
-    fileprivate var nodesUp: Int? { line.glance?.nodes?.count { $0.running != false } }
+    fileprivate var overview: Overview? { line.summary?.overview }
+    fileprivate var nodesUp: Int? { line.summary?.nodes?.count { $0.running != false } }
 }
 
 /// Contexts as rows of the list of contexts.
@@ -26,7 +26,7 @@ enum ContextRows {
                 \.line.label.name
             )
             .field("name", "the context's name").styled { $0.line.label.color?.role }
-            .written { $0.line.label.name + ($0.line.isShown ? " *" : "") },
+            .written { $0.line.label.name + ($0.line.isCurrent ? " *" : "") },
             .text("HEALTH", 11, 0, healthMeaning, \.line.health.rawValue).field("health", "ok, alarm, unreachable …")
                 .written(\.health.rawValue).styled(\.health.role),
         ] + figures.map { $0.styled(.stale, if: \.isOld) } + trailing
@@ -36,12 +36,12 @@ enum ContextRows {
         + "; 'answers' if this user cannot see the nodes"
 
     private static let figures: [Column<ContextRow>] = [
-        .text("PRODUCT", 8, 7, "RabbitMQ, LavinMQ or Warren", \.line.glance?.capabilities.product.name)
+        .text("PRODUCT", 8, 7, "RabbitMQ, LavinMQ or Warren", \.line.summary?.capabilities.product.name)
             .field("product"),
-        .text("VERSION", 7, 6, "the product's version", \.line.glance?.capabilities.version).field("version"),
+        .text("VERSION", 7, 6, "the product's version", \.line.summary?.capabilities.version).field("version"),
         .count("NODES", 5, 1, "running nodes / all nodes", \.nodesUp)
-            .written { both($0.nodesUp, $0.line.glance?.nodes).map { "\($0)/\($1.count)" } }
-            .styled(.critical) { $0.nodesUp != $0.line.glance?.nodes?.count }.id("nodes"),
+            .written { both($0.nodesUp, $0.line.summary?.nodes).map { "\($0)/\($1.count)" } }
+            .styled(.critical) { $0.nodesUp != $0.line.summary?.nodes?.count }.id("nodes"),
         .count("QUEUES", 6, 8, "queues of all vhosts", \.overview?.objectTotals.queues).field("queues", "queues"),
         .count("CONN", 5, 9, "connections", \.overview?.objectTotals.connections).id("connections"),
         .count("CONS", 5, 10, "consumers", \.overview?.objectTotals.consumers).id("consumers"),
@@ -91,7 +91,7 @@ enum ContextRows {
         }
         guard let line = state.list.selection.flatMap({ state.contextList[$0] }) else { return nil }
         let health = state.health(of: line)
-        let enter = line.isShown ? "This is the current context." : "\(state.keyName(of: .open)) switches to it."
+        let enter = line.isCurrent ? "This is the current context." : "\(state.keyName(of: .open)) switches to it."
         let text =
             switch health {
             case .ok: "no node is down, no alarm; its queues are not checked here. \(enter)"
@@ -100,7 +100,7 @@ enum ContextRows {
             case .slow: "its figures are out of date. A slow broker is polled less often."
             case .alarm, .nodeDown: line.problems.prefix(3).map(\.problem.sentence).joined(separator: " ")
             case .unreachable: line.error?.contextWords ?? ""
-            case _ where line.error.map(line.label.asksForLogin) == true && !line.isShown:
+            case _ where line.error.map(line.label.asksForLogin) == true && !line.isCurrent:
                 "it needs a login. \(state.keyName(of: .open)) asks for the password."
             case .noLogin, .noTunnel, .refused:
                 "\(line.error?.contextWords ?? ""). \(state.keyName(of: .refresh)) tries again."

@@ -31,11 +31,11 @@ package struct ContextsPanel: ListPanel, BackgroundPanel {
         var detail = ObjectDetail()
         detail.head("BROKER")
         detail.add("address", line.address)
-        detail.add("cluster", line.glance?.overview.clusterName)
-        detail.add("product", line.glance.map { "\($0.capabilities.product.name) \($0.capabilities.version)" })
-        detail.add("user", line.glance?.capabilities.user?.name)
+        detail.add("cluster", line.summary?.overview.clusterName)
+        detail.add("product", line.summary.map { "\($0.capabilities.product.name) \($0.capabilities.version)" })
+        detail.add("user", line.summary?.capabilities.user?.name)
         detail.add("read-only context", flag: line.label.isReadOnly)
-        guard let nodes = line.glance?.nodes else { return detail }
+        guard let nodes = line.summary?.nodes else { return detail }
         detail.head("NODES \(nodes.count)")
         detail.lines += nodes.map { nodeLine($0, in: line) }
         return detail

@@ -112,7 +112,7 @@ extension Mutation {
             words: Words(
                 verb: "import", inProgress: "Importing", noun: "definitions", title: "from \(request.source.name)"),
             target: ObjectID(vhost: request.vhost ?? "", name: request.source.name), changes: comparison.changes,
-            logged: comparison.logged,
+            logged: comparison.sentCountsByKind,
             readBlastRadius: { _, _ in
                 let sentences = comparison.sentences(isFiltered: isFiltered)
                 return BlastRadius { _ in sentences }

@@ -83,7 +83,7 @@ extension PanelContext {
         guard choices.count > 1 else { return next(self, cell.topics.first) }
         return [
             .form(
-                .leading(
+                .withNextStep(
                     "Topic permissions of \(cell.title)", verb: verb, fields: [.choice(.exchange, choices)], at: now
                 ) {
                     let exchange = $0[.exchange].text

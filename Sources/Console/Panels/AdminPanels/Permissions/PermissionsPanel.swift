@@ -26,12 +26,12 @@ package struct PermissionsPanel: ListPanel {
     package init() {}
 
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
-        state.cell(ref).flatMap { ObjectDetail(rightsOf: $0, isWhole: ref == detailed(state), state) }
+        state.cell(ref).flatMap { ObjectDetail(rightsOf: $0, isWhole: ref == objectShownInDetail(state), state) }
     }
 
     /// The open cell. A tall screen also shows the selected cell in detail, unless the broker has many queues or
     /// exchanges.
-    package static func detailed(_ state: any PanelContext) -> ObjectRef? {
+    package static func objectShownInDetail(_ state: any PanelContext) -> ObjectRef? {
         let totals = state.monitor.overview.value?.objectTotals
         let isSmall = both(totals?.queues, totals?.exchanges).map { max($0, $1) <= EndpointCapabilities.largestPage }
         if let openCell = state.list.opened { return openCell }

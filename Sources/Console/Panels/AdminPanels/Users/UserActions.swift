@@ -69,7 +69,7 @@ struct UserChange: Hashable, Sendable {
     let limits: LimitChanges
 
     /// What the change does to a console that is logged in as this user; empty if that console keeps working.
-    var lockOut: [String] {
+    var lockOutWarnings: [String] {
         var sentences: [String] = []
         if !tags.contains(EndpointUser.Tag.administrator.rawValue) {
             sentences.append("It loses the administrator tag: only another administrator can give it back.")
@@ -117,7 +117,8 @@ extension Mutation {
             target: ObjectID(vhost: "", name: change.name),
             changes: [.set(.user(UserInfo(name: change.name, tags: change.tags)))]
                 + change.limits.changes(as: Setting.userLimit), logged: logged, request: change,
-            readBlastRadius: { _, _ in BlastRadius { _ in ["This console is logged in as this user."] + change.lockOut }
+            readBlastRadius: { _, _ in
+                BlastRadius { _ in ["This console is logged in as this user."] + change.lockOutWarnings }
             },
             perform: { context throws(EndpointError) in
                 try await change.send(to: context.endpoint.configuring)
@@ -164,9 +165,10 @@ extension Form {
             }
         }
         let warning = "This console is logged in as \(existingUser.name)."
-        return .leading(title, verb: verb, warning: warning, fields: fields, at: state.now) { fields throws(Problem) in
+        return .withNextStep(title, verb: verb, warning: warning, fields: fields, at: state.now) {
+            fields throws(Problem) in
             let change = try userChange(fields, existingUser, taken: takenNames)
-            return { _ in [change.lockOut.isEmpty ? .send(.setUser(change)) : .confirm(.setUser(change))] }
+            return { _ in [change.lockOutWarnings.isEmpty ? .send(.setUser(change)) : .confirm(.setUser(change))] }
         }
     }
 

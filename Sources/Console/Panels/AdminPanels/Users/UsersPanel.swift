@@ -52,7 +52,7 @@ package struct UsersPanel: ListPanel {
         let channelList = RelatedObjects.List(
             "Channels of \(name)" + scope.compactMap { $0 }.joined(),
             (channels.value?.items ?? []).filter { $0.user.exact == name.exact }, ChannelRows.columns,
-            empty: channels.absence
+            empty: channels.placeholderText
                 ?? (state.monitor.areStatisticsOff ? "Unknown: statistics are off." : "None is open."))
         return RelatedObjects(lists: [channelList])
     }

@@ -24,12 +24,12 @@ enum ConsumerRows {
         }.written { prefetch($0) == 0 ? "∞" : Figures.count(prefetch($0)) }.id("prefetch"),
         .field("prefetch", "deliveries it may hold; 0 for no limit", count: \.info.prefetchCount),
         .count("UNACK", 6, 0, "unacknowledged deliveries of its channel, which other consumers may share", \.unacked)
-            .field("unacked", "unacknowledged deliveries of its channel").styled(.warning, if: \.isBlocked),
+            .field("unacked", "unacknowledged deliveries of its channel").styled(.warning, if: \.isBlamed),
         .number(
             "LAST ACK", 8, 0, "time without an ack while it holds messages; > means at least, ! marks a problem"
         ) {
             $0.ackWait.map { $0.length / .seconds(1) }
-        }.written { waitText($0) + ($0.isBlocked ? "!" : "") }.styled(.warning, if: \.isBlocked).id("last-ack"),
+        }.written { waitText($0) + ($0.isBlamed ? "!" : "") }.styled(.warning, if: \.isBlamed).id("last-ack"),
         .field(
             "no-ack", "seconds without an ack on its channel",
             count: { $0.ackWait.map { Int($0.length.components.seconds) } }),
@@ -122,7 +122,7 @@ extension ObjectDetail {
     }
 
     private mutating func addChannelFigures(of consumer: ListedConsumer) {
-        let role: ThemeRole = consumer.isBlocked ? .warning : .text
+        let role: ThemeRole = consumer.isBlamed ? .warning : .text
         head("ITS CHANNEL")
         add("unacknowledged", consumer.unacked.map(\.grouped), role)
         add("no ack for", ConsumerRows.waitText(consumer), role)

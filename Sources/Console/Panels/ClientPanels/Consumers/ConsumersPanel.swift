@@ -21,7 +21,7 @@ package struct ConsumersPanel: ListPanel {
                 let problems = clientProblems.filter {
                     $0.subject.type == .queue && $0.subject.id == consumer.info.queue && $0.kind != .silentPublisher
                 }
-                consumer.isBlocked = !problems.isEmpty
+                consumer.isBlamed = !problems.isEmpty
                 return ConsumerRows.row(consumer, showsVhost: state.monitor.showsVhost).explained(by: problems)
             }
         })

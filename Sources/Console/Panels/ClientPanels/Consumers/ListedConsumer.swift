@@ -14,7 +14,7 @@ struct ListedConsumer: Sendable {
     /// Nil if the channel has no unacknowledged deliveries, or the broker does not count its acks.
     var ackWait: AckWait?
     /// Whether the diagnosis blames it for a problem of its queue.
-    var isBlocked = false
+    var isBlamed = false
 
     /// A period during which a channel has had unacknowledged deliveries and has sent no ack.
     struct AckWait: Hashable, Sendable {

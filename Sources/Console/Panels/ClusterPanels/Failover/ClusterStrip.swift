@@ -149,7 +149,7 @@ enum ClusterStrip {
     private static func evidenceTexts(_ cluster: Cluster, _ state: any PanelContext) -> [Phrase] {
         let troubledNodes = cluster.nodes.filter { !$0.evidence.isEmpty || $0.state != .running }
         var texts: [Phrase] = troubledNodes.map {
-            ("\(state.brief($0))" + ($0.evidence.isEmpty ? "." : ": it \($0.evidence)."), $0.state.role)
+            ("\(state.stateSummary(of: $0))" + ($0.evidence.isEmpty ? "." : ": it \($0.evidence)."), $0.state.role)
         }
         if let note = state.heldListsNote { texts.append((note, .warning)) }
         for (isAsked, words) in [
@@ -213,7 +213,7 @@ enum ClusterStrip {
     private static func longestOutage(of node: ProbeReading.Line, in probe: ProbeReading) -> Phrase {
         switch node.shownOutage(until: probe.end) {
         case (let length, isOver: true)?: (FailoverWords.span(length), .warning)
-        case (let length, isOver: false)?: (FailoverWords.lasting(length), .critical)
+        case (let length, isOver: false)?: (FailoverWords.ongoingSpan(length), .critical)
         case nil: ("none", .good)
         }
     }

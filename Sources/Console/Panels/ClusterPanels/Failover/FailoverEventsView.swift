@@ -46,8 +46,8 @@ enum FailoverEventsView {
         if !hasFocus, !timeline.isLive, events.count > height {
             return drawEnds(timeline, 0..<height, state, &canvas)
         }
-        let selectedIndex = hasFocus ? state.failover.place(in: events) : nil
-        let top = hasFocus ? state.failover.top(of: events, height: height) : 0
+        let selectedIndex = hasFocus ? state.failover.selectedIndex(in: events) : nil
+        let top = hasFocus ? state.failover.firstVisibleIndex(of: events, height: height) : 0
         let hiddenCount = events.count - top - height
         for (row, event) in events.dropFirst(top).prefix(height).enumerated() {
             if row == height - 1, hiddenCount > 0, selectedIndex != top + row {

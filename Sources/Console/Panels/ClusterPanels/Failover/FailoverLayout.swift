@@ -23,7 +23,7 @@ struct FailoverLayout: Hashable, Sendable {
     let events: Rect
     let replicas: Rect?
     /// The area for the safety note, which says what another failure would stop. Empty if the summary shows that note.
-    let safe: Rect
+    let safetyNote: Rect
 
     /// The column ranges of a timeline row: the name at the left, the cells of the chart, and the status at the right.
     let label: Range<Int>
@@ -86,7 +86,7 @@ struct FailoverLayout: Hashable, Sendable {
         queueHead = headRows > 0 ? next(1).lowerBound : nil
         queues = next(queueRows * queueHeight)
         let margin = isBoxed ? 2 : 1
-        safe = area(next(safeRows), from: margin, to: columns - margin)
+        safetyNote = area(next(safeRows), from: margin, to: columns - margin)
         timelineBox = isBoxed ? area(top..<next(1).upperBound) : nil
         let lowerRows = next(max(0, eventRows + (isBoxed ? 2 : 0) - covered))
         let replicasWidth = 30 + 11 * nodes

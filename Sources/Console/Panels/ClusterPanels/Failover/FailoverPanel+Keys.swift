@@ -17,7 +17,7 @@ extension PanelContext {
     }
 
     /// A node and its state, with its age if that is known: "warren2 down 7.0s", "rabbit@mq-2 silent >12s".
-    package func brief(_ node: ClusterNode) -> String {
+    package func stateSummary(of node: ClusterNode) -> String {
         let log = monitor.clusterLog
         let name = "\(node.name) \(node.state == .crashed ? "down" : node.state.rawValue)"
         guard let since = node.since, node.state != .running else { return name }
@@ -123,18 +123,18 @@ extension FailoverPanel {
         }
         // The consequences of a node's incident arrive in later answers: update the status message while it is on the
         // screen.
-        let isStatusShown = lossStatus != nil && state.status == lossStatus
+        let isStatusShown = incidentStatus != nil && state.status == incidentStatus
         guard let newestIncident, !state.showsPast else { return [] }
         let isNewIncident = newestIncident.at > lastAnnouncedAt
         guard isNewIncident || isStatusShown else { return [] }
         announcedIncidentAt = newestIncident.at
         guard state.panel != .failover else {
-            lossStatus = nil
+            incidentStatus = nil
             return isStatusShown ? [.status(nil)] : []
         }
         let summary = state.nodeNames.fit(state.words(of: newestIncident), 60)
-        lossStatus = StatusMessage(outcome: .failed, text: "\(summary): press \(state.keyName(opening: .failover))")
-        return lossStatus == state.status ? [] : [.status(lossStatus)]
+        incidentStatus = StatusMessage(outcome: .failed, text: "\(summary): press \(state.keyName(opening: .failover))")
+        return incidentStatus == state.status ? [] : [.status(incidentStatus)]
     }
 
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
@@ -178,7 +178,7 @@ extension FailoverPanel {
     private mutating func openEvent(_ state: any PanelContext) -> [PanelEffect] {
         let events = state.failoverTimeline(state.panelSize).events
         guard !events.isEmpty else { return [] }
-        let event = events[place(in: events)].event
+        let event = events[selectedIndex(in: events)].event
         if let incident = recording(state.monitor).incidents.first(where: { $0.cause == event }) {
             show(incident, state.monitor)
             return [.note("Showing this failure. \(state.keyName(of: .pause)) returns to live data")]

@@ -38,7 +38,7 @@ package struct FailoverPanel: BackgroundPanel {
         document.add("timeline", state.monitor.timeline.value)
         document.add("faults", answer: state.monitor.faults)
         document.add("nodes", answer: state.monitor.nodes)
-        document.miss("queues", state.monitor.hidden(from: .queues))
+        document.recordMissing("queues", state.monitor.hidden(from: .queues))
     }
 
     package static func draw(_ state: any PanelContext, _ canvas: inout Canvas) { FailoverView.draw(state, &canvas) }
@@ -48,7 +48,7 @@ package struct FailoverPanel: BackgroundPanel {
     }
 
     package mutating func afterAnswer(_ state: any PanelContext, hasSameLists: Bool) {
-        guard !state.showsPast else { return lookBack(state.monitor) }
+        guard !state.showsPast else { return updateForPast(state.monitor) }
         let isAtRest = state.panel == .failover && state.dialog == nil && part == .queues
         update(state.monitor, at: state.now, isAtRest: isAtRest)
     }
@@ -88,7 +88,7 @@ package struct FailoverPanel: BackgroundPanel {
     /// first answer.
     var announcedIncidentAt: Double?
     /// The status message that announced the newest incident.
-    package var lossStatus: StatusMessage?
+    package var incidentStatus: StatusMessage?
     package var part = Part.queues
     /// The selected queue: the lanes show its leader and followers.
     package private(set) var selection: QueueID?
@@ -159,7 +159,7 @@ package struct FailoverPanel: BackgroundPanel {
     package mutating func update(_ monitor: MonitorState, at now: Duration, isAtRest: Bool) {
         let recording = monitor.clusterLog
         if let selectedID = selection, !rows(monitor).contains(where: { $0.id == selectedID }) { selection = nil }
-        frozen?.recording.follow(recording)
+        frozen?.recording.catchUp(with: recording)
         // The clock went back: this is another cluster, or it restarted. The frozen timeline does not belong to it.
         if recording.now < (frozen?.recording.now ?? 0) { frozen = nil }
         guard let newestIncident = recording.incidents.last else { return }
@@ -195,7 +195,7 @@ package struct FailoverPanel: BackgroundPanel {
     private static let pastIncidentMilliseconds = 55_000.0
 
     /// Updates the panel while the user views an earlier state of the monitor.
-    mutating func lookBack(_ monitor: MonitorState) {
+    mutating func updateForPast(_ monitor: MonitorState) {
         let recording = monitor.clusterLog
         frozen = nil
         rest = nil
@@ -268,14 +268,14 @@ package struct FailoverPanel: BackgroundPanel {
             selection = rows[min(max(0, wantedIndex), rows.count - 1)].id
         case .events:
             guard !events.isEmpty else { return }
-            let wantedIndex = place(in: events).addingReportingOverflow(step).partialValue
+            let wantedIndex = selectedIndex(in: events).addingReportingOverflow(step).partialValue
             event = events[min(max(0, wantedIndex), events.count - 1)].event
-            eventsTop = top(of: events, height: height)
+            eventsTop = firstVisibleIndex(of: events, height: height)
         }
     }
 
     /// The index of the selected event.
-    package func place(in events: [FailoverTimeline.EventLine]) -> Int {
+    package func selectedIndex(in events: [FailoverTimeline.EventLine]) -> Int {
         guard let event else { return 0 }
         // A later answer may change the text of an event, so compare without it.
         return events.firstIndex {
@@ -284,8 +284,8 @@ package struct FailoverPanel: BackgroundPanel {
     }
 
     /// The index of the first visible event, scrolled so that the selected event is on the screen.
-    package func top(of events: [FailoverTimeline.EventLine], height: Int) -> Int {
-        let selectedIndex = place(in: events)
+    package func firstVisibleIndex(of events: [FailoverTimeline.EventLine], height: Int) -> Int {
+        let selectedIndex = self.selectedIndex(in: events)
         let lowestTop = selectedIndex - max(0, height - 1)
         let topWithSelectionVisible = max(lowestTop, min(eventsTop, selectedIndex))
         let topOfLastPage = max(0, events.count - height)
@@ -301,7 +301,7 @@ package struct FailoverPanel: BackgroundPanel {
 
     /// The list of watched queues with the selected queue added or removed; nil if no queue is selected, or if adding
     /// it would exceed the maximum.
-    func toggled(_ monitor: MonitorState) -> [QueueID]? {
+    func watchListTogglingTarget(_ monitor: MonitorState) -> [QueueID]? {
         guard let id = target(monitor) else { return nil }
         if monitor.watched.contains(id) { return monitor.watched.filter { $0 != id } }
         guard monitor.watchedByUser.count < ClusterTimeline.watchedMax else { return nil }

@@ -49,7 +49,7 @@ enum FailoverView {
         drawQueues(visibleRows, timeline, layout, state, &canvas)
         FailoverEventsView.draw(timeline, layout, state, &canvas)
         if let area = layout.replicas { drawReplicas(rows, state, in: area, &canvas) }
-        if layout.safe.rows > 0 { canvas.draw(in: layout.safe) { drawSafe(state, &$0) } }
+        if layout.safetyNote.rows > 0 { canvas.draw(in: layout.safetyNote) { drawSafe(state, &$0) } }
     }
 
     static func layout(

@@ -21,7 +21,7 @@ package struct FaultMenu: PanelDialog {
     package let nodes: [ClusterNode]
     package let links: [FaultState.Link]
     /// The index of the chosen node in ``nodes``.
-    package private(set) var place: Int
+    package private(set) var nodeIndex: Int
     package var cursor = 0
 
     /// A menu for a node; by default for the first one that is not up, or else the first. Nil if no node is known.
@@ -29,19 +29,19 @@ package struct FaultMenu: PanelDialog {
         nodes = monitor.cluster.nodes
         guard !nodes.isEmpty else { return nil }
         links = monitor.faults.value?.links ?? []
-        place = nodes.firstIndex { $0.name == node } ?? nodes.firstIndex { !$0.isServing } ?? 0
+        nodeIndex = nodes.firstIndex { $0.name == node } ?? nodes.firstIndex { !$0.isServing } ?? 0
         selectFirstPossible()
     }
 
     /// Moves the cursor to the first fault that is possible.
     private mutating func selectFirstPossible() { cursor = choices.firstIndex { $0.reason == nil } ?? 0 }
 
-    package var node: ClusterNode { nodes[place] }
+    package var node: ClusterNode { nodes[nodeIndex] }
     package var title: String { "Fault: ‹ \(node.name) ›  \(node.state.rawValue)" }
 
     /// Goes to another node.
     package mutating func turn(_ step: Int) {
-        place = (place + step + nodes.count) % nodes.count
+        nodeIndex = (nodeIndex + step + nodes.count) % nodes.count
         selectFirstPossible()
     }
 

@@ -13,7 +13,9 @@ extension Action {
         description: "watch or unwatch the selected queue; at most ten",
         group: .list, needsSelection: true, footerRank: 3,
         run: { state in
-            guard let (queues, id) = both(state.failover.toggled(state.monitor), state.failover.target(state.monitor))
+            guard
+                let (queues, id) = both(
+                    state.failover.watchListTogglingTarget(state.monitor), state.failover.target(state.monitor))
             else {
                 return [.note("watch: at most \(ClusterTimeline.watchedMax) queues; unwatch one first")]
             }

@@ -28,7 +28,7 @@ package struct NodeContext: Hashable, Sendable {
     /// The nodes that have a link that is not known to work.
     private var nodesWithUnconfirmedLinks: Set<String> = []
     /// Whether all queues were counted: no filter and no missing permission hides any.
-    package private(set) var isWhole = true
+    package private(set) var countsAllQueues = true
 
     init() {}
 
@@ -37,7 +37,7 @@ package struct NodeContext: Hashable, Sendable {
         for node in cluster.nodes { nodes[node.name] = node }
         partition = cluster.partition
         queues = monitor.queues.value?.items
-        isWhole = monitor.loadedReplicas.value?.omission == nil
+        countsAllQueues = monitor.loadedReplicas.value?.omission == nil
         for queue in monitor.leadership.value ?? [] {
             for (node, entries) in queue.lag { lags[node] = max(lags[node] ?? 0, entries) }
         }

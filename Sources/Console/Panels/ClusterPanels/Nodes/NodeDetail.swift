@@ -22,7 +22,7 @@ extension ObjectDetail {
 
     private mutating func addQueueRoles(of node: NodeInfo, _ context: NodeContext) {
         let roles = context.roles(of: node.name)
-        let scope = context.isWhole ? "" : " of those loaded"
+        let scope = context.countsAllQueues ? "" : " of those loaded"
         add("leads queues", roles.map { $0.leaders.grouped + scope })
         add("follows queues", roles.map { $0.followers.grouped + scope })
         add("mirrors", roles.map { "\($0.mirrors.grouped), \($0.inSync.grouped) in sync\(scope)" })

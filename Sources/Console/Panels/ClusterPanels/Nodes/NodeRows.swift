@@ -135,7 +135,7 @@ package enum NodeRows {
 
     /// A count of queues, with "+" if not all queues are loaded.
     package static func count(_ count: Int, _ context: NodeContext) -> String {
-        Figures.count(count) + (context.isWhole ? "" : "+")
+        Figures.count(count) + (context.countsAllQueues ? "" : "+")
     }
 
     /// The names of a node's alarms.

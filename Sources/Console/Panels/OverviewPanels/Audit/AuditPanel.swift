@@ -106,8 +106,8 @@ private let auditColumns: [Column<AuditResults.Item>] = [
         $0.hasFix ? "yes" : ""
     }.styled(.key).id("fix"),
     .field("fix", "whether the console can fix it", flag: \.hasFix),
-    .text("VHOST", 8, 3, "the vhost it is in", \.ref.id.vhost).field("vhost", "its vhost").from(100),
-    .text("WHAT IS LOST", 60, 4, "what is lost, and when", \.words).from(150).wider((200, 110))
+    .text("VHOST", 8, 3, "the vhost it is in", \.ref.id.vhost).field("vhost", "its vhost").minTableWidth(100),
+    .text("WHAT IS LOST", 60, 4, "what is lost, and when", \.words).minTableWidth(150).wider((200, 110))
         .drawn { TextWidth.cutEnd($0.words, $1) }.styled(.dim).id("loss"),
 ]
 

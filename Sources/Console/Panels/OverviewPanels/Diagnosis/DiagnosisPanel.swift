@@ -117,12 +117,14 @@ private let problemColumns: [Column<ListedProblem>] = [
     .count("SEVERITY", 9, 0, "critical: messages are being lost or the service is down; note: no alarm", \.place)
         .aligned(right: false).written(\.levelWord).styled(\.role).id("severity"),
     .field("severity", "critical, warning, note, muted or unknown", text: \.levelWord),
-    .text("FOR", 5, 2, "how long it has lasted; > means at least", \.age).aligned(right: true).styled(.dim).from(96)
+    .text("FOR", 5, 2, "how long it has lasted; > means at least", \.age).aligned(right: true).styled(.dim)
+        .minTableWidth(96)
         .id("age"),
     .text("WHAT IS WRONG", 20, 0, "the problem in one line", \.words).wider((96, 34), (136, 64), (196, 104))
         .drawn { TextWidth.cutEnd($0.words, $1) }.id("problem"),
-    .text("VHOST", 10, 3, "the vhost it is in", \.vhost).field("vhost").from(136).styled(.dim),
-    .text("KIND", 22, 4, "the kind of problem, as in the guide and in warren check", \.kind).field("kind").from(156)
+    .text("VHOST", 10, 3, "the vhost it is in", \.vhost).field("vhost").minTableWidth(136).styled(.dim),
+    .text("KIND", 22, 4, "the kind of problem, as in the guide and in warren check", \.kind).field("kind")
+        .minTableWidth(156)
         .styled(.dim),
 ]
 

@@ -24,7 +24,7 @@ extension Action {
 
     private static func toggleMute(of line: Verdict.Line, _ state: any PanelContext) -> [PanelEffect] {
         let problemName = "\"\(line.problem.kind.rawValue.replacing("-", with: " "))\" on \(line.problem.title)"
-        let isMuted = state.muting.end(of: line.problem) != nil
+        let isMuted = state.muting.mutedUntil(line.problem) != nil
         if isMuted {
             return [
                 .mute { for problem in line.problems { $0.unmute(problem.key) } },

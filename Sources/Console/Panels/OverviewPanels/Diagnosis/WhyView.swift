@@ -55,7 +55,7 @@ struct WhyView {
         }
         detail.head("WHAT YOU CAN DO")
         for remedy in line.remedies { add(remedy.text, key: remedy.action?.action) }
-        let muteDuration = state.muting.end(of: problem).map {
+        let muteDuration = state.muting.mutedUntil(problem).map {
             $0.isFinite
                 ? "until \(state.clock.dayAndTime($0))" : "permanently"
         }

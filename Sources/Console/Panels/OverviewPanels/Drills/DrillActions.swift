@@ -61,8 +61,8 @@ extension Mutation {
                     throw .notBegun("the drill", reason: "this console has no AMQP client")
                 }
                 for drill in drills where !Task.isCancelled {
-                    context.post([.drilled(DrillReport(drill))])
-                    context.post([.drilled(await runner.run(drill) { context.post([.drilled($0)]) })])
+                    context.post([.storeDrillReport(DrillReport(drill))])
+                    context.post([.storeDrillReport(await runner.run(drill) { context.post([.storeDrillReport($0)]) })])
                 }
                 return .accepted
             },

@@ -25,7 +25,7 @@ extension PanelContext {
 
 extension PanelEffect {
     /// Stores the partial or final report of the running drill.
-    static func drilled(_ report: DrillReport) -> PanelEffect {
+    static func storeDrillReport(_ report: DrillReport) -> PanelEffect {
         DrillsPanel.update { panel, _ in
             guard let isHere = panel.reports.running?.isHere,
                 let index = panel.reports.entries.firstIndex(where: { $0.drill == report.drill })

@@ -14,17 +14,17 @@ struct ConfirmSummary: Sendable {
     /// frames (acks and nacks alike), and one frame may cover many publishes.
     private(set) var waiting: Int?
     /// The number of channels whose confirms are overdue.
-    private(set) var late = 0
+    private(set) var overdueChannelCount = 0
     /// Publishes per second that get a nack.
     private(set) var refused = 0.0
     /// Channels that publish without confirms or transactions, the busiest first.
-    private(set) var unsafe: [ChannelInfo] = []
+    private(set) var channelsWithoutConfirms: [ChannelInfo] = []
 
     /// Nil while the channels are not polled, and if the broker has no statistics of them.
     init?(_ monitor: MonitorState) {
         guard let page = monitor.recent(monitor.channels), !monitor.areStatisticsOff else { return nil }
         if monitor.capabilities?.product != .lavinMQ { waiting = 0 }
-        late = monitor.problems.open.count { $0.kind == .unconfirmed }
+        overdueChannelCount = monitor.problems.open.count { $0.kind == .unconfirmed }
         for channel in page.items {
             if channel.confirm == true {
                 confirming += 1
@@ -32,10 +32,10 @@ struct ConfirmSummary: Sendable {
                 if let confirms = channel.messageStats?.confirm?.rate { rate = (rate ?? 0) + confirms }
                 refused += channel.refusedRate ?? 0
             } else if channel.publishRate > 0, channel.transactional != true {
-                unsafe.append(channel)
+                channelsWithoutConfirms.append(channel)
             }
         }
-        unsafe.sort { $0.publishRate > $1.publishRate }
+        channelsWithoutConfirms.sort { $0.publishRate > $1.publishRate }
     }
 }
 
@@ -59,7 +59,7 @@ extension MonitorState {
     }
 
     /// Why the broker gives no rates; nil if it does.
-    var ratesGap: String? {
+    var noRatesReason: String? {
         if areStatisticsOff { return "statistics are off" }
         return overview.value?.ratesMode == "none" ? "rates_mode is none" : nil
     }
@@ -67,7 +67,7 @@ extension MonitorState {
     /// A rate of the whole broker. A counter that is missing on RabbitMQ counts as 0, because RabbitMQ leaves out the
     /// counters of events that never happened.
     func rate(_ counter: (MessageStats) -> Measured?) -> Double? {
-        guard let stats = overview.value?.messageStats, ratesGap == nil else { return nil }
+        guard let stats = overview.value?.messageStats, noRatesReason == nil else { return nil }
         return counter(stats).map(\.rate) ?? (capabilities?.product == .rabbitMQ ? 0 : nil)
     }
 }

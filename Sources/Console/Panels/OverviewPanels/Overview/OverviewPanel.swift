@@ -81,8 +81,8 @@ package struct OverviewPanel: BackgroundPanel {
     /// A queue that the user has declared here is selected at once, so that the next key cannot act on another queue.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
         guard state.panel == .overview, !state.showsPast else { return [] }
-        let effects = ranking.follow(state.monitor, at: state.now)
-        guard let newQueue = state.queues.awaited else { return effects }
+        let effects = ranking.update(state.monitor, at: state.now)
+        guard let newQueue = state.queues.pendingSelection else { return effects }
         select(newQueue, in: .queues)
         declaredQueue = (newQueue.id, state.now)
         afterAnswer(state, hasSameLists: false)

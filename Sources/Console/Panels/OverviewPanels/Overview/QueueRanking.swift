@@ -30,7 +30,7 @@ struct QueueRanking: Sendable {
     var candidates: [QueueID] { busiest + byCounts }
 
     /// Updates the ranking by message counts, and returns a request to rank by rate if one is due.
-    mutating func follow(_ monitor: MonitorState, at now: Duration) -> [PanelEffect] {
+    mutating func update(_ monitor: MonitorState, at now: Duration) -> [PanelEffect] {
         if vhost != monitor.wantedQueues.vhost {
             self = QueueRanking()
             vhost = monitor.wantedQueues.vhost

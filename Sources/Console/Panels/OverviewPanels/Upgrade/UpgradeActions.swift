@@ -22,7 +22,7 @@ extension Action {
                 $0.monitor[UpgradePanel.list].value?.count ?? 0 > 1 ? nil : "there is no other release to upgrade to"
             }
         ],
-        footerRank: 3, run: { _ in [UpgradePanel.change { $0.turns += 1 }, .reset(.upgrade)] })
+        footerRank: 3, run: { _ in [UpgradePanel.change { $0.targetSwitchCount += 1 }, .reset(.upgrade)] })
 }
 
 extension Precondition {

@@ -38,12 +38,12 @@ package struct UpgradePanel: ListPanel {
         })
 
     /// How many times the user has switched to the next target release.
-    var turns = 0
+    var targetSwitchCount = 0
 
     package init() {}
 
     /// Returns the checklist for the selected target release. `all` is never empty.
-    fileprivate func chosen(of all: [UpgradeResults]) -> UpgradeResults { all[turns % all.count] }
+    fileprivate func chosen(of all: [UpgradeResults]) -> UpgradeResults { all[targetSwitchCount % all.count] }
 
     package static func write(_ state: any PanelContext, to document: inout SnapshotDocument) {
         document.add("upgrade", state.upgradeResults?.checklist.json)
@@ -57,7 +57,7 @@ package struct UpgradePanel: ListPanel {
             detail.add(paragraph: row.words)
             return detail
         }
-        let words = item.rule.words
+        let words = item.rule.explanation
         detail.add(paragraph: "\(item.rule.impact.rawValue.capitalizedFirst). \(words.effect)", row.role)
         detail.lines.append(.row(item.words, .text, item.object.map { .init(opens: $0) }))
         if item.kind != .connection {
@@ -103,8 +103,9 @@ package struct UpgradePanel: ListPanel {
         .text("FIX", 3, 0, "yes: the console can make the change now") { $0.item?.fix == nil ? "" : "yes" }.styled(
             .key
         ).id("fix"),
-        .text("VHOST", 8, 3, "the vhost it is in") { $0.item?.id.vhost ?? "" }.field("vhost", "its vhost").from(100),
-        .text("DETAILS", 36, 4, "what is particular to it", \.details).from(120).wider((160, 70))
+        .text("VHOST", 8, 3, "the vhost it is in") { $0.item?.id.vhost ?? "" }.field("vhost", "its vhost")
+            .minTableWidth(100),
+        .text("DETAILS", 36, 4, "what is particular to it", \.details).minTableWidth(120).wider((160, 70))
             .drawn { TextWidth.cutEnd($0.details, $1) }.styled(.dim).id("details"),
     ]
 }
@@ -128,7 +129,7 @@ struct UpgradeResults: Sendable {
         }
         let omittedCount = checklist.items.count - rows.count { $0.item != nil }
         add(checklist.gaps, .gap)
-        add(checklist.unseen, .unseen)
+        add(checklist.manualChecks, .unseen)
         page = Page(
             items: rows, page: 1, pageSize: rows.count, filteredCount: rows.count + omittedCount,
             totalCount: rows.count + omittedCount)

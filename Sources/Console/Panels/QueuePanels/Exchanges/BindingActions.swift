@@ -11,7 +11,8 @@ extension Action {
         name: "bind", defaultKeys: ["b"], label: "bind",
         description: "bind a queue or an exchange to an exchange",
         group: .change, isDangerous: true, needsSelection: true,
-        needs: [QueueCheck.addressable.need, QueueCheck.notExclusive.need, .notDefaultExchange], footerRank: 7,
+        needs: [QueueCheck.addressable.asPrecondition, QueueCheck.notExclusive.asPrecondition, .notDefaultExchange],
+        footerRank: 7,
         naming: .target,
         run: { state in
             if let queue = state.targetQueue { return [.form(.bind(to: queue, at: state.now))] }

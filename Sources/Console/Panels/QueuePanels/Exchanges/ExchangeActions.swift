@@ -34,7 +34,8 @@ extension Action {
     package static let publish = Action(
         name: "publish", defaultKeys: ["P"], label: "publish",
         description: "publish a message",
-        group: .change, isDangerous: true, needsSelection: true, needs: [.notInternal, QueueCheck.hasMajority.need],
+        group: .change, isDangerous: true, needsSelection: true,
+        needs: [.notInternal, QueueCheck.hasMajority.asPrecondition],
         footerRank: 6, naming: .target,
         run: { state in
             let queue = state.targetQueue

@@ -16,8 +16,8 @@ extension Action {
         name: "browse", defaultKeys: ["m"], label: "messages",
         description: "look at the messages; move, save or drop some of them",
         group: .change, isDangerous: true, needsSelection: true,
-        needs: [QueueCheck.notExclusive, .reachable].map(\.need), footerRank: 7, naming: .target,
-        standIn: { $0.knownQueue?.isStream == true ? .readStream : nil },
+        needs: [QueueCheck.notExclusive, .reachable].map(\.asPrecondition), footerRank: 7, naming: .target,
+        substitute: { $0.knownQueue?.isStream == true ? .readStream : nil },
         run: { state in state.act(on: state.targetQueue) { state.askToBrowse($0) } })
 
     static let markMessage = Action(
@@ -25,7 +25,7 @@ extension Action {
         group: .list, needsSelection: true, footerRank: 2,
         run: MessageFeed.changing { feed in
             feed.log.toggleMarks(feed.selectedEntries)
-            if !feed.isInGroups { feed.log.move(by: 1) }
+            if !feed.groupsHaveFocus { feed.log.move(by: 1) }
         })
 
     package static let markMessages = Action(
@@ -38,8 +38,8 @@ extension Action {
         description: "switch between the groups and the messages, to act on a whole group",
         group: .move, needsSelection: true, needs: [.shownGroups], footerRank: 1,
         run: MessageFeed.changing { feed in
-            feed.isInGroups.toggle()
-            if feed.isInGroups { feed.log.selectLargestGroup() }
+            feed.groupsHaveFocus.toggle()
+            if feed.groupsHaveFocus { feed.log.selectLargestGroup() }
         })
 
     static let groupBy = Action(
@@ -65,7 +65,7 @@ extension Action {
                 [
                     .form(
                         .move(
-                            $0.choice, copies: state.copiesDirectory, notes: state.broker.actionLog?.restoreNotes,
+                            $0.choice, copies: state.newCopiesDirectory, notes: state.broker.actionLog?.restoreNotes,
                             at: state.now))
                 ]
             } ?? []
@@ -92,7 +92,7 @@ extension Action {
         group: .change, isDangerous: true, needsSelection: true, needs: [.oneMessage, .wholeMessages, .noRunningMove],
         footerRank: 3,
         run: { state in
-            guard let feed = state.feed, let entry = feed.chosen.first else { return [] }
+            guard let feed = state.feed, let entry = feed.targetEntries.first else { return [] }
             guard let text = ShownBody.text(entry.message.body[...], isCut: false) else {
                 return [.refuse("edit: the body is not text; save the message, and restore a changed file")]
             }
@@ -140,17 +140,18 @@ extension MessageFeed {
     /// The selected message, or its whole group while the groups have the focus.
     fileprivate var selectedEntries: [MessageLog.Entry] {
         guard let selectedEntry = log.selected else { return [] }
-        let selectsGroup = isInGroups && openAt == nil
+        let selectsGroup = groupsHaveFocus && openMessageTopLine == nil
         return selectsGroup ? log.rows.filter { $0.group == selectedEntry.group } : [selectedEntry]
     }
 
     /// Actions apply to the open message, or else to the marked messages, or else to the selection.
-    package var chosen: [MessageLog.Entry] {
-        log.marks.isEmpty || openAt != nil ? selectedEntries : log.rows.filter { log.marks.contains($0.number) }
+    package var targetEntries: [MessageLog.Entry] {
+        log.marks.isEmpty || openMessageTopLine != nil
+            ? selectedEntries : log.rows.filter { log.marks.contains($0.number) }
     }
 
     package var choice: MessageChoice {
-        let entries = chosen
+        let entries = targetEntries
         let groups = Set(entries.map(\.group))
         let groupText =
             groups.count == 1 ? TextWidth.cutEnd(entries[0].group.prefix(500), 120) : "\(groups.count) groups"
@@ -169,7 +170,7 @@ extension MessageFeed {
 extension PanelContext {
     func askToBrowse(_ id: QueueID) -> [PanelEffect] {
         let queue = knownQueue.flatMap { $0.id == id ? $0 : nil } ?? monitor.queues.value?.items.first { $0.id == id }
-        return [.form(.browse(id, hasConsumers: queue?.consumers != 0, copies: copiesDirectory, newTicket, at: now))]
+        return [.form(.browse(id, hasConsumers: queue?.consumers != 0, copies: newCopiesDirectory, newTicket, at: now))]
     }
 
     /// A new name for a file with messages of a queue: "orders.dlq-20261228T091500Z.jsonl".
@@ -184,21 +185,22 @@ extension Precondition {
 
     fileprivate static let wholeMessages = Precondition { state in
         guard let feed = state.feed else { return nil }
-        if feed.withoutAMQP != nil { return "without AMQP the messages can only be viewed" }
+        if feed.managementFallbackReason != nil { return "without AMQP the messages can only be viewed" }
         if feed.isHolding, feed.hold?.isReading != false { return "wait, the queue is still being read" }
-        return !feed.isQueue && feed.chosen.contains(where: \.message.isCut) ? "a message body was truncated" : nil
+        return !feed.isQueue && feed.targetEntries.contains(where: \.message.isCut)
+            ? "a message body was truncated" : nil
     }
 
     fileprivate static let heldMessages = Precondition { state in
-        guard let feed = state.feed, !feed.isHolding, feed.withoutAMQP == nil else { return nil }
+        guard let feed = state.feed, !feed.isHolding, feed.managementFallbackReason == nil else { return nil }
         return feed.isQueue
             ? "the messages are back in their queue; \(state.keyName(of: .readAgain)) reads them again"
             : "these are copies; only the messages of a queue can be dropped"
     }
 
     fileprivate static let oneMessage = Precondition { state in
-        guard let feed = state.feed, feed.openAt == nil else { return nil }
-        let isSeveral = feed.isInGroups || feed.log.marks.count > 1
+        guard let feed = state.feed, feed.openMessageTopLine == nil else { return nil }
+        let isSeveral = feed.groupsHaveFocus || feed.log.marks.count > 1
         return isSeveral ? "only one message can be edited at a time" : nil
     }
 }
@@ -289,7 +291,7 @@ extension Mutation {
     private static func effectsAfterBrowsing(_ result: Result<MutationResult, EndpointError>, _ state: any PanelContext)
         -> [PanelEffect]
     {
-        let effects = MessagesPanel.fail(after: result)
+        let effects = MessagesPanel.markFailedIfNeeded(after: result)
         let moveResult = state.feed?.sendBack?.result
         if let risk = try? result.get().atRisk.first {
             guard let moveResult else { return effects }

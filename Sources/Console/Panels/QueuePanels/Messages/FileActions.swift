@@ -48,14 +48,15 @@ extension Precondition {
         guard state.feed?.hasUnread == true else {
             return "only available if the queue has messages that the browser has not read"
         }
-        return state.copiesDirectory == nil ? "copies of messages are switched off for this broker" : nil
+        return state.newCopiesDirectory == nil ? "copies of messages are switched off for this broker" : nil
     }
 }
 
 extension Form {
     static func openFile(at now: Duration) -> Form {
         let field = Field.text(.file).hint("A file from 'warren messages save', of any size.")
-        return .leading("Open a file of messages", verb: "Open", fields: [field], at: now) { fields throws(Problem) in
+        return .withNextStep("Open a file of messages", verb: "Open", fields: [field], at: now) {
+            fields throws(Problem) in
             try checkFile(in: fields)
             return { _ in [.request(OpenFile(path: fields[.file].path))] }
         }
@@ -74,7 +75,7 @@ extension PanelContext {
         return [MessagesPanel.change { $0.feed = feed }, .show(.messages), .read(.search(feed.ticket, order))]
     }
 
-    var recountTaken: [PanelEffect] { copiesFolder.map { [.request(CountTaken(folder: $0))] } ?? [] }
+    var recountTaken: [PanelEffect] { existingCopiesDirectory.map { [.request(CountTaken(folder: $0))] } ?? [] }
 }
 
 extension MessagesPanel {

@@ -30,19 +30,19 @@ package struct MessageFeed: Sendable {
     /// Set if the queue is read only to send its messages back.
     package var sendBack: SendBack?
     /// Why a queue was read through the management API; nil if it was read over AMQP.
-    var withoutAMQP: String?
+    var managementFallbackReason: String?
     /// When the user last did something with the messages.
-    var touchedAt: Duration
+    var lastUsedAt: Duration
     /// Whether the list of groups has the focus. Actions then apply to a whole group.
-    var isInGroups = false
+    var groupsHaveFocus = false
     /// The body that was edited last, with the number of its message. The next edit starts from it.
     var draft: (number: Int, body: [UInt8])?
     /// The stream offsets of the first and the latest message that were received.
     var offsets: (first: Int, latest: Int)?
     /// Whether the worker was asked for messages and has not sent any yet.
-    var isAsking = false
+    var isAwaitingBatch = false
     /// The scroll position in the open message, in lines; nil while the list is shown.
-    var openAt: Int?
+    var openMessageTopLine: Int?
     /// The body format that the user chose. It is used for every message whose body can be shown in it.
     var format: BodyFormat?
     /// The selected message, while it is open or shown under the list.
@@ -51,7 +51,7 @@ package struct MessageFeed: Sendable {
     init(_ order: ReadOrder, _ ticket: Ticket, filter: MessageSelection, at now: Duration) {
         self.order = order
         self.ticket = ticket
-        touchedAt = now
+        lastUsedAt = now
         // If the reading starts with older messages, the selection stays on the first one.
         let followsNewest =
             switch order {
@@ -59,7 +59,7 @@ package struct MessageFeed: Sendable {
             case .stream, .queue, .file: false
             }
         let forgetsOldest = if case .queue = order { false } else { true }
-        log = MessageLog(follows: followsNewest, forgets: forgetsOldest, filter: filter)
+        log = MessageLog(followsNewest: followsNewest, forgets: forgetsOldest, filter: filter)
     }
 
     package var isActive: Bool { phase == .beginning || phase == .running }
@@ -84,7 +84,7 @@ package struct MessageFeed: Sendable {
         if let firstOffset = offsets?.first ?? messages[0].offset, let latestOffset = lastMessage.offset {
             offsets = (firstOffset, latestOffset)
         }
-        isAsking = false
+        isAwaitingBatch = false
         log.append(messages)
     }
 
@@ -92,7 +92,7 @@ package struct MessageFeed: Sendable {
     mutating func updatePage(width: Int, clock: LocalClock) {
         guard let entry = log.selected else {
             page = nil
-            openAt = nil
+            openMessageTopLine = nil
             return
         }
         let source = MessagePage.Source(number: entry.number, width: width, format: format)
@@ -115,10 +115,10 @@ extension MessageFeed {
 
     /// The counts above the list, such as how many messages were received, skipped or are still waiting.
     package var figures: [(text: String, role: ThemeRole)] {
-        var parts: [(String, ThemeRole)] = [("\(log.received.grouped) \(isQueue ? "read" : "received")", .text)]
+        var parts: [(String, ThemeRole)] = [("\(log.receivedCount.grouped) \(isQueue ? "read" : "received")", .text)]
         if let search { parts = [("\(search.searched.grouped) searched", .text)] }
-        if isQueue, log.kept < log.received {
-            parts.append(("\((log.received - log.kept).grouped) removed", .text))
+        if isQueue, log.keptCount < log.receivedCount {
+            parts.append(("\((log.receivedCount - log.keptCount).grouped) removed", .text))
         }
         if let hold, hold.waiting > 0, !hold.isReading {
             parts.append(("\(hold.waiting.grouped) more in the queue", .warning))
@@ -133,7 +133,7 @@ extension MessageFeed {
         }
         if isActive, let tail, tail.waiting > 0 { parts.append(("\(tail.waiting.grouped) waiting", .warning)) }
         if case .tail(let order) = order { parts.append(("limit \(order.rate)/s", .dim)) }
-        if !isQueue, log.kept < log.received { parts.append(("\(log.kept.grouped) kept", .dim)) }
+        if !isQueue, log.keptCount < log.receivedCount { parts.append(("\(log.keptCount.grouped) kept", .dim)) }
         return parts
     }
 
@@ -143,11 +143,11 @@ extension MessageFeed {
         case .beginning: ("connecting", .dim)
         case .running where isQueue:
             ("holds \((hold?.held ?? 0).grouped)\(hold?.isReading == false ? "" : " …")", .warning)
-        case .stopped where isQueue: (withoutAMQP == nil ? "put back" : "view only", .badge)
+        case .stopped where isQueue: (managementFallbackReason == nil ? "put back" : "view only", .badge)
         case .running where file != nil:
             search?.isDone == true
                 ? ("whole file", .good) : (Figures.percent(min(search?.share ?? 0, 0.99)) + "% searched", .badge)
-        case .running: log.follows ? ("following", .good) : ("not following", .badge)
+        case .running: log.followsNewest ? ("following", .good) : ("not following", .badge)
         case .stopped: ("stopped", .badge)
         case .failed: ("ENDED", .critical)
         }
@@ -177,24 +177,25 @@ extension MessageFeed {
             let text = isTail ? "Paused: the broker drops new copies meanwhile." : "More is read as you move down."
             return RowDescription(text: "\(text) \(key(.last)) follows the newest.", role: isTail ? .warning : .dim)
         case (.running, .stream):
-            let text = log.received == 0 ? "No messages from this position on yet." : "New messages appear at the end."
+            let text =
+                log.receivedCount == 0 ? "No messages from this position on yet." : "New messages appear at the end."
             return RowDescription(text: "\(text) Reading does not remove messages.", role: .dim)
         case (.running, .tail(let order)): return words(order, changeKey: key(.changeReading))
         }
     }
 
     private func stoppedQueueWords(restartHint: String) -> RowDescription {
-        guard let withoutAMQP else {
+        guard let managementFallbackReason else {
             return RowDescription(text: "The messages are back in their queue. \(restartHint)", role: .dim)
         }
         return RowDescription(
             text: "Read via the management API and put back: headers may differ.",
-            more: "Over AMQP: \(withoutAMQP).",
+            more: "Over AMQP: \(managementFallbackReason).",
             role: .warning)
     }
 
     private func heldQueueWords(key: (Action) -> String) -> RowDescription {
-        if log.received == 0, let hold, !hold.isReading {
+        if log.receivedCount == 0, let hold, !hold.isReading {
             let text =
                 hold.waiting == 0
                 ? "The queue has no ready messages."
@@ -217,7 +218,7 @@ extension MessageFeed {
             return RowDescription(text: text, role: .warning)
         }
         let bindingCount = tail?.plan.bindings.count ?? 0
-        let skippedBindingCount = tail?.plan.leftOut ?? 0
+        let skippedBindingCount = tail?.plan.uncopiedBindingCount ?? 0
         let skippedNote = skippedBindingCount == 0 ? nil : "Messages that go only to other exchanges are not shown."
         guard bindingCount > 0 else {
             let cause = "No queue is bound\(order.key.isEmpty ? "" : " with this key"), so nothing is copied."

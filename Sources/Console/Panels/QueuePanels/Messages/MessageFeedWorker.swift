@@ -22,7 +22,7 @@ package enum ReadCommand: PanelRequest {
     case findFirstOffset(QueueID)
 
     package func send(_ context: BrokerServices) {
-        context.worker(MessageFeedWorker.self).follow(self, at: context.endpoint)
+        context.worker(MessageFeedWorker.self).execute(self, at: context.endpoint)
     }
 }
 
@@ -94,7 +94,7 @@ final class MessageFeedWorker: Worker {
 
     var isBusy: Bool { contents.withLock { $0.openTails > 0 } }
 
-    func follow(_ command: ReadCommand, at endpoint: any Inspecting) {
+    func execute(_ command: ReadCommand, at endpoint: any Inspecting) {
         func read(_ order: ReadOrder, _ ticket: Ticket) {
             Task {
                 do throws(EndpointError) { try await begin(order, ticket, at: endpoint) } catch {

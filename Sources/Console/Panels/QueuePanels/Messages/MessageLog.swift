@@ -39,7 +39,7 @@ package struct MessageLog: Sendable {
     private let forgets: Bool
     package private(set) var filter: MessageSelection
     /// How many messages have arrived.
-    package private(set) var received = 0
+    package private(set) var receivedCount = 0
     /// The index of the selected row.
     package private(set) var cursor = 0
     /// The numbers of the marked messages. All of them are listed.
@@ -47,10 +47,10 @@ package struct MessageLog: Sendable {
     /// The scroll position: the first visible row. The view adjusts it to keep the selection visible.
     package var top = 0
     /// Whether the selection moves to each new message.
-    var follows: Bool { didSet { if follows { cursor = max(0, rows.count - 1) } } }
+    var followsNewest: Bool { didSet { if followsNewest { cursor = max(0, rows.count - 1) } } }
 
-    init(follows: Bool, forgets: Bool, filter: MessageSelection) {
-        self.follows = follows
+    init(followsNewest: Bool, forgets: Bool, filter: MessageSelection) {
+        self.followsNewest = followsNewest
         self.forgets = forgets
         self.filter = filter
     }
@@ -64,11 +64,11 @@ package struct MessageLog: Sendable {
     var all: [Entry] { (rows + hiddenEntries).sorted { $0.number < $1.number } }
 
     /// How many messages are kept.
-    package var kept: Int { rows.count + hiddenEntries.count }
+    package var keptCount: Int { rows.count + hiddenEntries.count }
 
     /// Whether more messages fit without pushing the selected one out.
     package var hasRoom: Bool {
-        guard forgets, !follows else { return true }
+        guard forgets, !followsNewest else { return true }
         let rowsAhead = rows.dropFirst(cursor)
         guard rowsAhead.count < Self.maxMessagesAhead else { return false }
         return rowsAhead.reduce(0) { $0 + $1.message.weight } < Self.maxBytesAhead
@@ -77,13 +77,13 @@ package struct MessageLog: Sendable {
     package mutating func append(_ messages: [ReadMessage]) {
         for message in messages {
             let entry = Entry(
-                number: received, message: message, task: message.task, failure: message.failure,
+                number: receivedCount, message: message, task: message.task, failure: message.failure,
                 group: grouping.label(of: message))
-            received += 1
+            receivedCount += 1
             weight += message.weight
             if filter.matches(message) { rows.append(entry) } else { hiddenEntries.append(entry) }
         }
-        if follows { cursor = max(0, rows.count - 1) }
+        if followsNewest { cursor = max(0, rows.count - 1) }
         hiddenEntries.removeFirst(forget(from: hiddenEntries[...]))
         let forgottenCount = forget(from: rows.prefix(cursor))
         rows.removeFirst(forgottenCount)
@@ -97,7 +97,7 @@ package struct MessageLog: Sendable {
         guard forgets else { return 0 }
         var count = 0
         for entry in entries {
-            let isOverLimit = kept - count > Self.maxMessages || weight > Self.maxBytes
+            let isOverLimit = keptCount - count > Self.maxMessages || weight > Self.maxBytes
             guard isOverLimit else { break }
             weight -= entry.message.weight
             count += 1
@@ -117,7 +117,7 @@ package struct MessageLog: Sendable {
 
     /// Moves the selection, and stops following new messages.
     package mutating func move(by step: Int) {
-        follows = false
+        followsNewest = false
         cursor = max(0, min(cursor + step, rows.count - 1))
     }
 
@@ -129,7 +129,7 @@ package struct MessageLog: Sendable {
 
     /// Selects the first message of the largest group, unless the selected message is in that group.
     mutating func selectLargestGroup() {
-        follows = false
+        followsNewest = false
         if let groupIndex = groupCursor, groupIndex > 0 { moveGroup(by: -groupIndex) }
     }
 
@@ -175,7 +175,7 @@ package struct MessageLog: Sendable {
             if filter.matches(entry.message) { rows.append(entry) } else { hiddenEntries.append(entry) }
         }
         let lastRow = max(0, rows.count - 1)
-        cursor = follows ? lastRow : rows.firstIndex { $0.number >= selectedNumber } ?? lastRow
+        cursor = followsNewest ? lastRow : rows.firstIndex { $0.number >= selectedNumber } ?? lastRow
         updateGroupsAndMarks()
     }
 }

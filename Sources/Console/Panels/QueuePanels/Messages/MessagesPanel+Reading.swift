@@ -10,7 +10,7 @@ extension PanelContext {
     package var feed: MessageFeed? { self[MessagesPanel.self].feed }
 
     /// Whether the Messages panel shows one message instead of the list.
-    var isMessageOpen: Bool { feed?.openAt != nil }
+    var isMessageOpen: Bool { feed?.openMessageTopLine != nil }
 
     /// Replaces the reading and opens the Messages panel. The filter is kept if the same object is read again.
     func showReading(_ order: ReadOrder, _ ticket: Ticket) -> [PanelEffect] {
@@ -62,7 +62,7 @@ extension PanelContext {
         if let path = oldFeed.file { return search(path, from: oldFeed.order.target, only: filter) }
         let applyFilter = MessagesPanel.change { $0.feed?.log.setFilter(filter) }
         guard case .stream(let id, _) = oldFeed.order, let firstOffset = oldFeed.offsets?.first,
-            oldFeed.log.kept < oldFeed.log.received
+            oldFeed.log.keptCount < oldFeed.log.receivedCount
         else { return [applyFilter] }
         return [applyFilter, MessagesPanel.update { _, state in state.read(id, from: .offset(firstOffset)) }]
     }
@@ -88,7 +88,7 @@ extension MessageFeed {
 /// Handling the events and key presses of a running reading.
 extension MessagesPanel {
     /// Marks the reading as failed if the mutation that should have started it failed.
-    static func fail(after result: Result<MutationResult, EndpointError>) -> [PanelEffect] {
+    static func markFailedIfNeeded(after result: Result<MutationResult, EndpointError>) -> [PanelEffect] {
         guard case .failure(let error) = result else { return [] }
         return [change { $0.feed?.phase = .failed(error.message) }]
     }
@@ -102,7 +102,7 @@ extension MessagesPanel {
         case .fetched(let ticket, let messages, let reason):
             guard feed?.ticket == ticket else { break }
             feed?.log.append(messages)
-            feed?.withoutAMQP = reason
+            feed?.managementFallbackReason = reason
             feed?.phase = .stopped
         case .ended(let ticket, let reason):
             guard let endedFeed = feed, endedFeed.ticket == ticket, endedFeed.isActive else { break }
@@ -112,7 +112,7 @@ extension MessagesPanel {
         case .firstOffset(let stream, let result):
             let now = state.now
             return [
-                StreamsPanel.change { if $0.firstOffset?.stream == stream { $0.firstOffset?.found(result, at: now) } }
+                StreamsPanel.change { if $0.firstOffset?.stream == stream { $0.firstOffset?.record(result, at: now) } }
             ]
         }
         return []
@@ -120,7 +120,7 @@ extension MessagesPanel {
 
     /// Takes the body that the editor returned, and asks where to publish it.
     package mutating func edited(_ body: [UInt8], _ state: any PanelContext) -> [PanelEffect] {
-        guard let feed, let entry = feed.chosen.first, entry.number == feed.draft?.number else { return [] }
+        guard let feed, let entry = feed.targetEntries.first, entry.number == feed.draft?.number else { return [] }
         // Most editors add a newline at the end.
         let newline = UInt8(ascii: "\n")
         let hasAddedNewline = body.last == newline && entry.message.body.last != newline
@@ -130,7 +130,8 @@ extension MessagesPanel {
         return [
             .form(
                 .move(
-                    feed.choice, body: body, copies: state.copiesDirectory, notes: state.broker.actionLog?.restoreNotes,
+                    feed.choice, body: body, copies: state.newCopiesDirectory,
+                    notes: state.broker.actionLog?.restoreNotes,
                     at: state.now))
         ]
     }
@@ -138,19 +139,21 @@ extension MessagesPanel {
     /// Prepares what the panel draws, and asks for more messages if they fit.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
         // Once the broker has answered, count the messages that exist only in files.
-        if onlyInFiles == nil, let folder = state.copiesFolder, state.monitor.overview.value != nil, !state.isReplay {
+        if onlyInFiles == nil, let folder = state.existingCopiesDirectory, state.monitor.overview.value != nil,
+            !state.isReplay
+        {
             onlyInFiles = []
             return [.request(CountTaken(folder: folder))] + afterEvent(state)
         }
         guard var updatedFeed = feed else { return [] }
-        updatedFeed.touchedAt = max(updatedFeed.touchedAt, Self.lastActivity(on: updatedFeed, state))
-        if updatedFeed.isHolding, state.now - updatedFeed.touchedAt >= MessageFeed.idleTime {
+        updatedFeed.lastUsedAt = max(updatedFeed.lastUsedAt, Self.lastActivity(on: updatedFeed, state))
+        if updatedFeed.isHolding, state.now - updatedFeed.lastUsedAt >= MessageFeed.idleTime {
             return state.stopReading()
         }
         defer { feed = updatedFeed }
         if state.panel == .messages { Self.fitToScreen(&updatedFeed, state) }
-        let needsMore = updatedFeed.phase == .running && !updatedFeed.isAsking && updatedFeed.log.hasRoom
-        if needsMore { updatedFeed.isAsking = true }
+        let needsMore = updatedFeed.phase == .running && !updatedFeed.isAwaitingBatch && updatedFeed.log.hasRoom
+        if needsMore { updatedFeed.isAwaitingBatch = true }
         return (needsMore ? [.read(.more(updatedFeed.ticket))] : []) + updatedFeed.advanceSendBack(state)
     }
 
@@ -165,14 +168,15 @@ extension MessagesPanel {
     /// Adjusts the scroll positions and the wrapped message to the size of the panel.
     private static func fitToScreen(_ feed: inout MessageFeed, _ state: any PanelContext) {
         let layout = state.messagesLayout
-        if layout.groups == nil { feed.isInGroups = false }
+        if layout.groups == nil { feed.groupsHaveFocus = false }
         feed.log.top = layout.top(of: feed.log)
-        if feed.openAt != nil || layout.preview != nil {
+        if feed.openMessageTopLine != nil || layout.preview != nil {
             feed.updatePage(
-                width: layout.pageWidth(isOpen: feed.openAt != nil, in: state.panelSize), clock: state.clock)
+                width: layout.pageWidth(isOpen: feed.openMessageTopLine != nil, in: state.panelSize), clock: state.clock
+            )
         }
         let maxScrollPosition = max(0, (feed.page?.lines.count ?? 0) - layout.page.count)
-        feed.openAt = feed.openAt.map { max(0, min($0, maxScrollPosition)) }
+        feed.openMessageTopLine = feed.openMessageTopLine.map { max(0, min($0, maxScrollPosition)) }
     }
 
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
@@ -181,8 +185,8 @@ extension MessagesPanel {
         // Only a tail and a stream keep receiving new messages.
         let canFollow = feed?.isQueue == false && feed?.file == nil
         if let step = action.step {
-            if let line = feed?.openAt {
-                feed?.openAt = line + step.lines(height: state.messagesLayout.page.count)
+            if let line = feed?.openMessageTopLine {
+                feed?.openMessageTopLine = line + step.lines(height: state.messagesLayout.page.count)
             } else {
                 moveSelection(by: step, canFollow: canFollow, state.messagesLayout)
             }
@@ -190,27 +194,27 @@ extension MessagesPanel {
         }
         switch action {
         case .open:
-            feed?.log.follows = false
-            feed?.openAt = 0
-        case .back where state.isMessageOpen: feed?.openAt = nil
+            feed?.log.followsNewest = false
+            feed?.openMessageTopLine = 0
+        case .back where state.isMessageOpen: feed?.openMessageTopLine = nil
         case .back where feed?.log.marks.isEmpty == false: feed?.log.clearMarks()
         case .back where feed?.log.filter.isEmpty == false: return state.filterMessages(MessageSelection())
         case .back: return state.stopReading() + leave
         case .pause
         where canFollow && !state.isMessageOpen && !state.showsPast
             && !state.monitor.isPaused:
-            feed?.log.follows.toggle()
+            feed?.log.followsNewest.toggle()
         default: return nil
         }
         return []
     }
 
     private mutating func moveSelection(by step: Action.Step, canFollow: Bool, _ layout: MessagesLayout) {
-        if feed?.isInGroups == true {
+        if feed?.groupsHaveFocus == true {
             feed?.log.moveGroup(by: step.lines(height: layout.groups?.rows ?? 0))
         } else {
             feed?.log.move(by: step.lines(height: layout.rows.count))
-            feed?.log.follows = step == .last && canFollow
+            feed?.log.followsNewest = step == .last && canFollow
         }
     }
 }

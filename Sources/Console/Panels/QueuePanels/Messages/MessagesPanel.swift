@@ -36,7 +36,7 @@ package struct MessagesPanel: BackgroundPanel {
         let line =
             feed.isQueue
             ? "holding \((feed.hold?.held ?? 0).grouped) of \(name)  :messages shows them  \(stopKey) puts them back"
-            : "\(feed.isTail ? "tail of" : "stream") \(name): \(feed.log.received.grouped) received  :messages shows it  \(stopKey) stops it"
+            : "\(feed.isTail ? "tail of" : "stream") \(name): \(feed.log.receivedCount.grouped) received  :messages shows it  \(stopKey) stops it"
         // Switching to another broker stops the reading, so that no tail stays bound and no messages stay held unseen.
         return Activity(line: state.panel == .messages ? nil : line, onSwitch: .stops, stop: state.stopReading())
     }
@@ -113,7 +113,7 @@ extension Action {
 extension MessageFeed {
     fileprivate mutating func turnMessage(_ step: Int) {
         log.move(by: step)
-        openAt = 0
+        openMessageTopLine = 0
     }
 }
 
@@ -172,7 +172,8 @@ extension Mutation {
             didEnd: { state, result in
                 guard case .failure = result, state.feed?.ticket == ticket else { return [] }
                 // The panel shows the reason.
-                return MessagesPanel.fail(after: result) + (state.panel == .messages ? [.status(nil)] : [])
+                return MessagesPanel.markFailedIfNeeded(after: result)
+                    + (state.panel == .messages ? [.status(nil)] : [])
             })
     }
 }

@@ -66,7 +66,7 @@ enum MessagesPanelView {
             return drawPlaceholder(state, &canvas)
         }
         let layout = MessagesLayout(canvas.size, groups: feed.log.groups.count)
-        if let top = feed.openAt, let page = feed.page {
+        if let top = feed.openMessageTopLine, let page = feed.page {
             return drawOpenMessage(page, from: top, feed, layout, state, &canvas)
         }
         drawList(feed, state, layout, &canvas)
@@ -149,7 +149,7 @@ enum MessagesPanelView {
         _ feed: MessageFeed, _ state: any PanelContext, _ layout: MessagesLayout, _ canvas: inout Canvas
     ) {
         let marksNote = feed.log.marks.isEmpty ? nil : "\(feed.log.marks.count.grouped) marked"
-        let box = TitledBox(feed.title, note: marksNote, isFocused: !feed.isInGroups, noteRole: .key)
+        let box = TitledBox(feed.title, note: marksNote, isFocused: !feed.groupsHaveFocus, noteRole: .key)
         drawBorder(box, feed.state, in: layout.box, &canvas)
         let inside = TitledBox.inside(layout.box)
         var pen = inside.column
@@ -231,12 +231,12 @@ enum MessagesPanelView {
         of visibleEntries: [MessageLog.Entry], _ feed: MessageFeed, top: Int, _ canvas: inout Canvas
     ) {
         let log = feed.log
-        let selectedGroup = feed.isInGroups && log.marks.isEmpty ? log.selected?.group : nil
+        let selectedGroup = feed.groupsHaveFocus && log.marks.isEmpty ? log.selected?.group : nil
         for (row, entry) in zip(1..., visibleEntries) {
             if log.marks.contains(entry.number) || entry.group == selectedGroup {
                 canvas.put("✓", .key, column: 1, row: row)
             }
-            if top + row - 1 == log.cursor, !feed.isInGroups { highlightRow(row, &canvas) }
+            if top + row - 1 == log.cursor, !feed.groupsHaveFocus { highlightRow(row, &canvas) }
         }
     }
 
@@ -253,7 +253,7 @@ enum MessagesPanelView {
         TitledBox(
             "By \(log.grouping.title)", count: Figures.part(rows, of: log.groups.count),
             key: state.keyName(of: .switchToGroups), note: "\(state.keyName(of: .groupBy)) groups by something else",
-            isFocused: feed.isInGroups
+            isFocused: feed.groupsHaveFocus
         ).drawBorder(in: area, &canvas)
         let top = RowWindow.top(previous: 0, selected: log.groupCursor, visible: rows, count: log.groups.count)
         canvas.draw(in: area.inset(columns: 1, rows: 1)) { canvas in
@@ -264,7 +264,7 @@ enum MessagesPanelView {
                 canvas.put(group.count.grouped, .text, endingAt: meterWidth + 2 + countWidth, row: row)
                 let label = TextWidth.cutEnd(group.label.prefix(500), canvas.size.columns - meterWidth - countWidth - 4)
                 canvas.put(label, .text, column: meterWidth + 3 + countWidth, row: row)
-                if feed.isInGroups, top + row == log.groupCursor { highlightRow(row, &canvas) }
+                if feed.groupsHaveFocus, top + row == log.groupCursor { highlightRow(row, &canvas) }
             }
         }
     }

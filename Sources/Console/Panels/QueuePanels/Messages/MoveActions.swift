@@ -13,7 +13,8 @@ extension Action {
         name: "move", defaultKeys: ["M"], label: "move",
         description: "move or copy messages: to a queue, an exchange, their origin",
         group: .change, isDangerous: true, needsSelection: true,
-        needs: [QueueCheck.notExclusive, .reachable, .noStream("messages cannot be removed from a stream")].map(\.need)
+        needs: [QueueCheck.notExclusive, .reachable, .noStream("messages cannot be removed from a stream")].map(
+            \.asPrecondition)
             + [.noRunningMove],
         footerRank: 8, naming: .target,
         run: { state in
@@ -22,7 +23,7 @@ extension Action {
                 return [
                     .form(
                         .move(
-                            from: id, sendsBack: sendsBack, copies: state.copiesDirectory, state.newTicket,
+                            from: id, sendsBack: sendsBack, copies: state.newCopiesDirectory, state.newTicket,
                             at: state.now
                         ))
                 ]

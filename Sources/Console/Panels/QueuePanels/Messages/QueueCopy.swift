@@ -180,7 +180,7 @@ package struct QueueCopy: Hashable, Sendable {
 extension Mutation {
     /// Adjusts a purge or deletion that kept a copy to what actually happened: the queue may not have been deleted, and
     /// there may be no messages to restore.
-    package func ended(with tally: MoveTally) -> Mutation {
+    package func adjusted(to tally: MoveTally) -> Mutation {
         var mutation = self
         if tally.problem != nil, let restore = undo?.steps.last {
             mutation.removes = nil
@@ -191,14 +191,17 @@ extension Mutation {
     }
 
     /// Adds the switch "keep a copy"; `keeping` makes the change that runs if the switch is on.
-    func offering(_ copy: QueueCopy?, _ keeping: @escaping @Sendable (QueueCopy, Mutation) -> Mutation) -> Mutation {
+    func offeringCopy(_ copy: QueueCopy?, _ keeping: @escaping @Sendable (QueueCopy, Mutation) -> Mutation) -> Mutation
+    {
         guard let copy else { return self }
         var offer = self
         let label = QueueCopy.label
         offer.options.append(
             Option(label: label, isOn: false, isCondition: false) {
                 var withCopy = keeping(copy, self)
-                withCopy.options = [Option(label: label, isOn: true, isCondition: false) { offering(copy, keeping) }]
+                withCopy.options = [
+                    Option(label: label, isOn: true, isCondition: false) { offeringCopy(copy, keeping) }
+                ]
                 return withCopy
             })
         return offer
@@ -216,14 +219,14 @@ extension Undo {
 
 extension PanelContext {
     /// Where this broker's copies are; nil if the console keeps no files.
-    var copiesFolder: String? { broker.actionLog?.copies(of: broker.copiesOwner ?? brokerName) }
+    var existingCopiesDirectory: String? { broker.actionLog?.copies(of: broker.copiesOwner ?? brokerName) }
 
     /// Where new copies go; nil if none may be made.
-    var copiesDirectory: String? { broker.allowsCopies ? copiesFolder : nil }
+    var newCopiesDirectory: String? { broker.allowsCopies ? existingCopiesDirectory : nil }
 
     /// Where a copy of the queue would go; nil if none can be made.
     package func copy(of queue: QueueID) -> QueueCopy? {
-        guard let log = broker.actionLog, let folder = copiesDirectory else { return nil }
+        guard let log = broker.actionLog, let folder = newCopiesDirectory else { return nil }
         return QueueCopy(queue: queue, path: folder + "/" + fileName(for: queue), notes: log.restoreNotes)
     }
 }
@@ -236,7 +239,7 @@ extension Action {
         description: "list the copies of messages, to restore or remove one",
         group: .change, needs: [Precondition { $0.broker.actionLog == nil ? "this console keeps no copies" : nil }],
         run: { state in
-            both(state.copiesFolder, state.broker.actionLog).map {
+            both(state.existingCopiesDirectory, state.broker.actionLog).map {
                 [.request(ListCopies(folder: $0, notes: $1.restoreNotes))]
             } ?? []
         })

@@ -18,7 +18,7 @@ extension Form {
             .flag(.unroutable, order.takesUnroutable).hint(
                 "Also show messages that reach no queue. This changes routing: publishers no longer get them back."),
         ]
-        return .leading("Tail \(order.exchange.name)", verb: "Tail", fields: fields, at: now) {
+        return .withNextStep("Tail \(order.exchange.name)", verb: "Tail", fields: fields, at: now) {
             fields throws(Problem) in
             try check(key: fields[.routingKey].text, field: .routingKey)
             guard let rate = Int(fields[.rate].text), TailOrder.rates.contains(rate) else {
@@ -35,7 +35,7 @@ extension Form {
     package static func read(_ stream: QueueID, utcOffset: Duration, at now: Duration) -> Form {
         let from = Field.suggestion(.start, "first").completing(.fixed(["first", "last", "next"]))
             .hint("\(StreamStart.forms.capitalizedFirst). Reading does not remove messages.")
-        return .leading("Read the stream \(stream.name)", verb: "Read", fields: [from], at: now) {
+        return .withNextStep("Read the stream \(stream.name)", verb: "Read", fields: [from], at: now) {
             fields throws(Problem) in
             guard let start = StreamStart(fields[.start].text, utcOffset: utcOffset) else {
                 throw Problem(.start, "enter \(StreamStart.forms)")

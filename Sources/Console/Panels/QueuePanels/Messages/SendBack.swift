@@ -9,7 +9,7 @@ import WarrenPanelKit
 package struct SendBack: Sendable {
     /// The user's order, with the whole queue as its source.
     package let order: MoveOrder
-    package var isAsked = false
+    package var hasOfferedMove = false
     /// The status message about the move, which is shown again once the other messages are back in their queue.
     package var result: StatusMessage?
 }
@@ -21,8 +21,8 @@ extension MessageFeed {
         else { return [] }
         var order = sendBack.order.listing(log.rows.map(\.message), waiting: hold?.waiting ?? 0)
         let hasMessagesToMove = !order.listed.isEmpty || order.remainder > 0
-        if !sendBack.isAsked, hasMessagesToMove {
-            self.sendBack?.isAsked = true
+        if !sendBack.hasOfferedMove, hasMessagesToMove {
+            self.sendBack?.hasOfferedMove = true
             // If requeueing could lose messages, the user confirmed before they were read, so do not ask again.
             order.isReviewed = hold?.isHarmedByReturn != true
             let move = Mutation.move(order, heldBy: ticket)
@@ -30,7 +30,7 @@ extension MessageFeed {
         }
         let reason = order.selection.isEmpty ? "the queue has no ready messages" : "no message matches the filter"
         self.sendBack?.result =
-            sendBack.isAsked
+            sendBack.hasOfferedMove
             ? state.status : StatusMessage(outcome: .warning, text: "send back \(order.from.name): \(reason)")
         return state.stopReading()
     }

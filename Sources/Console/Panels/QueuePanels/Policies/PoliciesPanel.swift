@@ -42,7 +42,7 @@ package struct PoliciesPanel: ListPanel {
         else { return relatedObjects }
         let queues = (monitor.queues.value?.items ?? []).filter { $0.vhost.exact == policy.vhost.exact }
         let groups = [
-            ("Queues under \(policy.title)", queues.filter(policy.holds)),
+            ("Queues under \(policy.title)", queues.filter(policy.applies)),
             ("Queues without a policy", queues.filter { $0.policy == nil && $0.operatorPolicy == nil }),
         ]
         relatedObjects.lists = groups.filter { !$1.isEmpty }.map { title, queues in

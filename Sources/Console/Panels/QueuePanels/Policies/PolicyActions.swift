@@ -44,7 +44,7 @@ extension Precondition {
 
     fileprivate static let editablePolicy = Precondition { state in
         guard let policy = state.targetPolicy else { return nil }
-        guard !policy.canBeTyped else { return operatorIfSelected.refusal(state) }
+        guard !policy.isEditableInForm else { return operatorIfSelected.refusal(state) }
         return "\(policy.name) contains control characters or values that the form cannot edit"
     }
 }

@@ -15,13 +15,13 @@ enum PolicyMiss: Hashable {
     /// is unknown.
     fileprivate init?(_ policy: PolicyInfo, _ queue: QueueInfo, among policies: [PolicyInfo]) {
         let type = queue.type ?? .classic
-        guard !policy.holds(for: queue) else { return nil }
+        guard !policy.applies(to: queue) else { return nil }
         // A queue without a type belongs to LavinMQ, which has other rules.
         if queue.type != nil, let setting = policy.settings(lackedBy: type, in: .rabbitMQ4).first {
             self = .unsupported(setting: setting, type: type)
             return
         }
-        guard let winner = policies.first(where: { $0.isOperator == policy.isOperator && $0.holds(for: queue) }),
+        guard let winner = policies.first(where: { $0.isOperator == policy.isOperator && $0.applies(to: queue) }),
             winner.priority >= policy.priority
         else { return nil }
         self = winner.priority == policy.priority ? .tied(with: winner.name) : .outranked(by: winner.name)

@@ -6,7 +6,7 @@ struct PolicyReach: Hashable, Sendable {
     /// The names of the queues that the policy applies to. Only the queues that were read are included.
     let queues: [String]
     /// How many queues were read, and how many there are in its vhost.
-    let read: Int
+    let readCount: Int
     let total: Int
 
     /// Reads the policy and the first page of its vhost's queues.
@@ -24,7 +24,7 @@ struct PolicyReach: Hashable, Sendable {
         let page = try await endpoint.queues(
             QueuePageRequest(pageSize: EndpointCapabilities.largestPage, vhost: id.vhost))
         return PolicyReach(
-            policy: policy, queues: page.items.filter(policy.holds).map(\.name).sorted(), read: page.items.count,
+            policy: policy, queues: page.items.filter(policy.applies).map(\.name).sorted(), readCount: page.items.count,
             total: page.filteredCount)
     }
 
@@ -35,7 +35,7 @@ struct PolicyReach: Hashable, Sendable {
     func sentences(age: String) -> [String] {
         let names = queues.prefix(Self.namesShown).joined(separator: ", ")
         let moreSuffix = queues.count > Self.namesShown ? " and \((queues.count - Self.namesShown).grouped) more" : ""
-        let scope = read < total ? "\(read.grouped) checked, \(total.grouped) in total" : "\(total.grouped)"
+        let scope = readCount < total ? "\(readCount.grouped) checked, \(total.grouped) in total" : "\(total.grouped)"
         let count = queues.count.counting("queue")
         let reachSentence =
             queues.isEmpty

@@ -53,7 +53,7 @@ enum PolicyRows {
             } catch {
                 warning = error.description
             }
-            let words = warning ?? "\(policy.settings); it applies to \(policy.scope(queues))"
+            let words = warning ?? "\(policy.settings); it applies to \(policy.queueCountText(in: queues))"
             return Row(
                 policy.ref, ListedPolicy(info: policy, queueCount: policy.count(in: queues), isMarked: warning != nil),
                 showsVhost: monitor.showsVhost, words: "\(policy.title): \(words).",
@@ -75,14 +75,14 @@ extension PolicyInfo {
     }
 
     /// Whether the form can edit the policy without altering its texts or settings.
-    var canBeTyped: Bool {
+    var isEditableInForm: Bool {
         let text = Form.text(of: definition)
         return [vhost, name, pattern, text].allSatisfy(Form.Field.holds)
             && (try? Form.arguments(text, field: .definition, known: .policyKeys)) == definition
     }
 
     /// Whether it applies to a queue.
-    package func holds(for queue: QueueInfo) -> Bool {
+    package func applies(to queue: QueueInfo) -> Bool {
         queue.vhost.exact == vhost.exact && (isOperator ? queue.operatorPolicy : queue.policy).exact == name.exact
     }
 
@@ -94,11 +94,11 @@ extension PolicyInfo {
         if isOperator, !queues.items.isEmpty, queues.items.allSatisfy({ $0.effectivePolicyDefinition == nil }) {
             return nil
         }
-        return queues.items.count(where: holds)
+        return queues.items.count(where: applies)
     }
 
     /// The number of queues to which it applies, as text.
-    package func scope(_ queues: Page<QueueInfo>?) -> String {
+    package func queueCountText(in queues: Page<QueueInfo>?) -> String {
         guard let queues else { return "… (the queues are being counted)" }
         let total = queues.totalCount.grouped
         guard let count = count(in: queues) else { return "an unknown number of the \(total) queues" }
@@ -115,9 +115,9 @@ extension ObjectDetail {
         add("applies to", policy.appliesTo)
         add("priority", "\(policy.priority)")
         add(arguments: policy.definition, "DEFINITION")
-        head("APPLIES TO \(policy.scope(queues))")
+        head("APPLIES TO \(policy.queueCountText(in: queues))")
         guard policy.count(in: queues) != nil else { return }
-        for queue in (queues?.items ?? []).filter(policy.holds).sorted(by: { $0.name < $1.name }) {
+        for queue in (queues?.items ?? []).filter(policy.applies).sorted(by: { $0.name < $1.name }) {
             lines.append(.row(queue.name, .text, Link(opens: .queue(queue.id))))
         }
         var budget = Pattern.Budget()

@@ -10,7 +10,9 @@ extension Action {
         name: "convert", defaultKeys: ["Q"], label: "convert",
         description: "convert a classic queue to a quorum queue, with its messages",
         group: .change, isDangerous: true, needsSelection: true,
-        needs: [.quorumQueues, QueueCheck.convertible.need, QueueCheck.reachable.need, .noRunningMove], naming: .target,
+        needs: [
+            .quorumQueues, QueueCheck.convertible.asPrecondition, QueueCheck.reachable.asPrecondition, .noRunningMove,
+        ], naming: .target,
         run: { state in
             guard state.actsOnMarks else {
                 return state.act(on: state.targetQueue) { [.confirm(state.conversion(of: $0))] }
@@ -36,7 +38,7 @@ extension QueueCheck {
 extension PanelContext {
     /// Converts a queue in the background, or continues its conversion.
     package func conversion(of id: QueueID) -> Mutation {
-        .convert(Conversion.order(for: id, safetyCopies: copiesDirectory))
+        .convert(Conversion.order(for: id, safetyCopies: newCopiesDirectory))
     }
 
     /// The confirmation for converting the marked queues. Those that cannot be converted are left out.

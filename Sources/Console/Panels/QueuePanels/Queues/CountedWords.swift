@@ -38,7 +38,7 @@ extension CountedQueues {
     }
 
     /// Explains why Prometheus does not provide all counts, and the consequence; nil if it provides them all.
-    var shortfall: String? {
+    var missingCountsNote: String? {
         if case .management(let reason) = counts.source {
             return "The sort order is refreshed less often without Prometheus (\(reason))."
         }

@@ -30,7 +30,8 @@ extension Action {
     package static let purgeQueue = Action(
         name: "purge", defaultKeys: ["p"], label: "purge",
         description: "purge the queue's ready messages",
-        group: .change, isDangerous: true, needsSelection: true, needs: purgeChecks.map(\.need), footerRank: 3,
+        group: .change, isDangerous: true, needsSelection: true, needs: purgeChecks.map(\.asPrecondition),
+        footerRank: 3,
         naming: .target,
         run: { $0.askToChangeQueues(.purge, purgeChecks) })
 
@@ -39,7 +40,8 @@ extension Action {
     package static let deleteQueue = Action(
         name: "delete", defaultKeys: [.control("d")], label: "delete",
         description: "delete the queue with its messages",
-        group: .change, isDangerous: true, needsSelection: true, needs: deleteChecks.map(\.need), footerRank: 4,
+        group: .change, isDangerous: true, needsSelection: true, needs: deleteChecks.map(\.asPrecondition),
+        footerRank: 4,
         naming: .target,
         run: { $0.askToChangeQueues(.delete, deleteChecks) })
 

@@ -10,7 +10,7 @@ struct QueueCheck: Sendable {
 
     /// This check as a precondition on the marked queues, or on the selected queue if none are marked. It is enough
     /// that one marked queue passes, because the action skips the others.
-    var need: Precondition {
+    var asPrecondition: Precondition {
         Precondition { state in
             let queues = state.actsOnMarks ? state.markedRows.compactMap(\.queue) : state.knownQueue.map { [$0] } ?? []
             let reasons = queues.map { refusal($0, state) }
@@ -28,7 +28,7 @@ struct QueueCheck: Sendable {
         state.isEmbedded ? nil : queue.vhost.urlProblem ?? queue.name.urlProblem ?? queue.name.amqpProblem
     }
 
-    static let notProtected = QueueCheck { queue, _ in queue.protection }
+    static let notProtected = QueueCheck { queue, _ in queue.deletionRefusal }
 
     /// Checks both the queue's state and the list of nodes, because either may be out of date. A drained node counts as
     /// down, because it has stopped its members.
@@ -53,7 +53,7 @@ struct QueueCheck: Sendable {
 
 extension QueueInfo {
     /// Why the broker would refuse to delete it; nil if it would not.
-    package var protection: String? {
+    package var deletionRefusal: String? {
         self.isProtected == true ? "the queue is protected: a plugin of the broker owns it" : nil
     }
 }

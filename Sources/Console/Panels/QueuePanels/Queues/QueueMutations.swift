@@ -35,7 +35,7 @@ extension Mutation {
 
     /// The purge whose confirmation offers to keep the messages in a copy.
     package static func purgeQueue(_ id: QueueID, copy: QueueCopy?) -> Mutation {
-        purgeQueue(id).offering(copy) { $0.purge(inPlaceOf: $1) }
+        purgeQueue(id).offeringCopy(copy) { $0.purge(inPlaceOf: $1) }
     }
 
     /// Removes a queue's ready messages.
@@ -61,7 +61,7 @@ extension Mutation {
             readBlastRadius: { endpoint, effects throws(EndpointError) in
                 let queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
                 // Check the protection again here, because the queue list may not include that field.
-                if let reason = queue.protection { throw .notBegun("the deletion", reason: reason) }
+                if let reason = queue.deletionRefusal { throw .notBegun("the deletion", reason: reason) }
                 return .deleting(queue, effects: effects)
             },
             options: [
@@ -79,7 +79,7 @@ extension Mutation {
                 return .accepted
             },
             evidence: .queue(id, exists: false), removes: .queue(id)
-        ).offering(ifEmpty || ifUnused ? nil : copy) { $0.delete(inPlaceOf: $1) }
+        ).offeringCopy(ifEmpty || ifUnused ? nil : copy) { $0.delete(inPlaceOf: $1) }
     }
 }
 

@@ -7,9 +7,9 @@ import WarrenPanelKit
 /// Where the backlog of a queue is heading.
 package struct QueueOutlook: Sendable {
     /// The change of the ready messages per second over the last minute; nil until enough samples are there.
-    let net: Double?
-    /// The seconds until the queue is empty or, if ``net`` is positive, until it reaches its length limit. Nil without
-    /// a steady trend.
+    let netRate: Double?
+    /// The seconds until the queue is empty or, if ``netRate`` is positive, until it reaches its length limit. Nil
+    /// without a steady trend.
     private(set) var seconds: Double?
     /// Whether the backlog has changed in one direction all the time.
     private(set) var isSteady = false
@@ -18,7 +18,7 @@ package struct QueueOutlook: Sendable {
     init(_ row: QueueRow) {
         isFull = row.overflows && row.problems.contains { $0.kind == .queueFull }
         let trend = row.backlogTrend
-        net = trend?.rate
+        netRate = trend?.rate
         guard let trend, trend.isSteady else { return }
         // Make no forecast for a stream, which keeps messages after they are read, or for a queue whose messages are
         // delayed and come back.
@@ -27,10 +27,10 @@ package struct QueueOutlook: Sendable {
         seconds = trend.secondsLeft
     }
 
-    private var isGrowing: Bool { (net ?? 0) > 0 }
+    private var isGrowing: Bool { (netRate ?? 0) > 0 }
 
     /// The change in a minute: "+131", "-2", "0".
-    package var netText: String { net?.asGrowth ?? Figures.notProvided }
+    package var netText: String { netRate?.asGrowth ?? Figures.notProvided }
 
     /// "full in 2m", "empty in 16m", "full", or nothing.
     package var text: String {

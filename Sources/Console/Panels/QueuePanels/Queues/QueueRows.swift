@@ -70,13 +70,13 @@ enum QueueRows {
         .init(
             ofRow: .number("TREND", 10, 6, "ready messages over the last minute, each queue on its own scale") { row in
                 // A trend is sorted by its size relative to the backlog.
-                row.outlook.net.map { $0 / Double(max(1, row.queue.messagesReady ?? 0)) }
+                row.outlook.netRate.map { $0 / Double(max(1, row.queue.messagesReady ?? 0)) }
             }.aligned(right: false).wider((160, 16)).written { _ in "" }.styled {
                 $0.isProblem ? $0.severity.role : .depth
             }.trends { $0.trend(endingAt: $0.seenAt)($1) }.id("trend"), by: .trend),
         .init(
             ofRow: .number("NET/min", 7, 2, "change in ready messages over the last minute") {
-                $0.outlook.net.map { ($0 * Backlog.period).rounded() }
+                $0.outlook.netRate.map { ($0 * Backlog.period).rounded() }
             }.written(\.outlook.netText).dimmedIfZero.field("net"), by: .netRate),
         .init(
             ofRow: .number("OUTLOOK", 12, 5, "when it will be full or empty if the trend continues", \.outlook.urgency)
@@ -102,7 +102,8 @@ enum QueueRows {
                 .dimmedIfZero, by: .deliverRate
         ) { $0.written { Figures.rate($0.outRate) } },
         .init(
-            .number("ACK/s", 6, 8, "acknowledgements per second") { $0.rate(\.ack) }.field("ack").from(90).dimmedIfZero,
+            .number("ACK/s", 6, 8, "acknowledgements per second") { $0.rate(\.ack) }.field("ack").minTableWidth(90)
+                .dimmedIfZero,
             by: .ackRate
         ) { $0.written { Figures.rate($0.ackRate) } },
         .init(
@@ -115,14 +116,16 @@ enum QueueRows {
                 .styled(.warning, if: \.lacksConsumer)
         },
         .init(
-            .picture("FEAT", 4, 11, "D durable, A auto-delete, X exclusive, + other arguments").from(wide)
+            .picture("FEAT", 4, 11, "D durable, A auto-delete, X exclusive, + other arguments").minTableWidth(wide)
                 .written(features).styled(.dim)
                 .spelled { queue in flags.filter { $0.isSet(queue) }.map(\.word) }.id("features")),
         .init(
-            .count("TOTAL", 6, 8, "total of ready, unacknowledged and held") { $0.messages }.from(wide).dimmedIfZero
+            .count("TOTAL", 6, 8, "total of ready, unacknowledged and held") { $0.messages }.minTableWidth(wide)
+                .dimmedIfZero
                 .field("total", "all messages: ready, unacknowledged, delayed, dead letters"), by: .messages),
         .init(
-            .count("HELD", 5, 9, "messages that a quorum queue delays or keeps as dead letters", \.heldBack).from(140)
+            .count("HELD", 5, 9, "messages that a quorum queue delays or keeps as dead letters", \.heldBack)
+                .minTableWidth(140)
                 .field("held", "delayed messages and dead letters together")
                 .written { $0.heldBack > 0 ? Figures.count($0.heldBack) : "" }),
         .init(.field("delayed", "messages that wait for a delayed retry", count: { $0.messagesDelayed })),
@@ -132,18 +135,20 @@ enum QueueRows {
                 "dead-letters", "dead letters that their target has not confirmed", count: { $0.messagesDeadLettered })),
         .init(.field("members-down", "members of a quorum queue or stream that are down", count: \.membersDown)),
         .init(
-            .bytes("BYTES", 6, 10, "size of the message bodies") { $0.messageBytes }.field("bytes").from(wide)
+            .bytes("BYTES", 6, 10, "size of the message bodies") { $0.messageBytes }.field("bytes").minTableWidth(wide)
                 .dimmedIfZero),
         .init(
-            .bytes("MEM", 6, 9, "memory of the queue's process") { $0.memory }.field("memory").from(wide)
+            .bytes("MEM", 6, 9, "memory of the queue's process") { $0.memory }.field("memory").minTableWidth(wide)
                 .styled(.dim) { $0.memory == nil }, by: .memory),
         .init(
             .text("NODE", 16, 11, "the node that stores or leads the queue") { $0.leader ?? $0.node }.field("node")
-                .from(wide).styled(.dim), by: .node),
-        .init(.text("POLICY", 12, 12, "the policy that applies") { $0.policy }.field("policy").from(wide).styled(.dim)),
+                .minTableWidth(wide).styled(.dim), by: .node),
+        .init(
+            .text("POLICY", 12, 12, "the policy that applies") { $0.policy }.field("policy").minTableWidth(wide).styled(
+                .dim)),
         .init(
             .picture("UTIL", 5, 13, "consumer utilisation: the share of time the queue could deliver immediately")
-                .aligned(right: true).from(wide).styled(.dim) { $0.consumerUtilisation == nil }
+                .aligned(right: true).minTableWidth(wide).styled(.dim) { $0.consumerUtilisation == nil }
                 .written { $0.consumerUtilisation.map { Figures.percent(min($0, 1)) + "%" } }.id("utilisation")),
         .init(.field("durable", "whether it survives a restart", flag: { $0.durable })),
         .init(.field("auto-delete", "whether it is deleted when its last consumer leaves", flag: { $0.autoDelete })),

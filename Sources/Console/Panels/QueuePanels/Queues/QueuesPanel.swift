@@ -104,6 +104,6 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
 
 private func queueWords(_ state: any PanelContext) -> RowDescription? {
     var words = state.targetWords
-    if let shortfall = state.monitor.counted?.shortfall { words?.more = shortfall }
+    if let missingCountsNote = state.monitor.counted?.missingCountsNote { words?.more = missingCountsNote }
     return words
 }

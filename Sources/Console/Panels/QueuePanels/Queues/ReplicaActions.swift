@@ -12,7 +12,10 @@ extension Action {
         name: "add-replica", defaultKeys: ["+"], label: "add member",
         description: "add a member of the queue on a node",
         group: .change, isDangerous: true, needsSelection: true,
-        needs: [.memberChanges, .quorumQueue, .tag(.administrator), QueueCheck.hasMajority.need, .nodeWithoutMember],
+        needs: [
+            .memberChanges, .quorumQueue, .tag(.administrator), QueueCheck.hasMajority.asPrecondition,
+            .nodeWithoutMember,
+        ],
         naming: .target,
         run: { state in
             state.act(on: state.knownQueue) { queue in
@@ -46,7 +49,9 @@ extension Action {
         name: "transfer-leader", defaultKeys: ["L"], label: "move leader",
         description: "move the queue's leader to another member",
         group: .change, isDangerous: true, needsSelection: true,
-        needs: [.leaderMoves, .quorumQueue, .tag(.administrator), .severalMembers, QueueCheck.hasMajority.need],
+        needs: [
+            .leaderMoves, .quorumQueue, .tag(.administrator), .severalMembers, QueueCheck.hasMajority.asPrecondition,
+        ],
         naming: .target,
         run: { state in
             state.act(on: state.knownQueue) { queue in
@@ -78,22 +83,22 @@ extension Precondition {
 
     fileprivate static let quorumQueue = QueueCheck { queue, _ in
         queue.type == .quorum ? nil : "only the members of a quorum queue can be changed here"
-    }.need
+    }.asPrecondition
 
     fileprivate static let nodeWithoutMember = QueueCheck { queue, state in
         let members = queue.members ?? []
         return state.monitor.cluster.nodes.allSatisfy { members.contains($0.name) }
             ? "every node already has a member" : nil
-    }.need
+    }.asPrecondition
 
     fileprivate static let severalMembers = QueueCheck { queue, _ in
         (queue.members ?? []).count > 1 ? nil : "the queue has only one member"
-    }.need
+    }.asPrecondition
 
     fileprivate static let removableMember = QueueCheck { queue, state in
         state.removableMembers(of: queue).isEmpty
             ? "too few members are up: the queue would lose its majority" : nil
-    }.need
+    }.asPrecondition
 }
 
 extension Mutation {

@@ -76,7 +76,7 @@ extension RowDescription {
     /// Describes a backlog that grows or drains steadily; nil for any other.
     private static func trend(_ row: QueueRow) -> String? {
         let outlook = row.outlook
-        guard outlook.isSteady, let net = outlook.net, abs(net) >= minTrendRate else { return nil }
+        guard outlook.isSteady, let net = outlook.netRate, abs(net) >= minTrendRate else { return nil }
         return "\(net > 0 ? "Growing" : "Draining") (\(net.asGrowth)/min)"
             + (outlook.text.isEmpty ? "." : "; \(outlook.text).")
     }

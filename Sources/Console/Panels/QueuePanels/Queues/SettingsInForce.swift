@@ -85,8 +85,8 @@ struct SettingsInForce {
     }
 
     private static func policySettings(of queue: QueueInfo, _ policies: [PolicyInfo]) -> [Entry] {
-        let regularPolicy = policies.first { !$0.isOperator && $0.holds(for: queue) }
-        let operatorPolicy = policies.first { $0.isOperator && $0.holds(for: queue) }
+        let regularPolicy = policies.first { !$0.isOperator && $0.applies(to: queue) }
+        let operatorPolicy = policies.first { $0.isOperator && $0.applies(to: queue) }
         return (queue.effectivePolicyDefinition ?? [:]).sorted { $0.key < $1.key }.map { name, value in
             let policyValue = regularPolicy?.definition[name]
             var origin = Self.policies(of: queue)

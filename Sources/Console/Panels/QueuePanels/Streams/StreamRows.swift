@@ -31,7 +31,7 @@ enum StreamRows {
             $0.retention ?? "none"
         }.id("retention"),
         .text("LEADER", 22, 7, "the node that writes it") { $0.queue.leader ?? $0.queue.node }.field("leader")
-            .from(120),
+            .minTableWidth(120),
     ]
 
     static func row(_ stream: StreamInfo, showsVhost: Bool) -> Row<StreamInfo> {

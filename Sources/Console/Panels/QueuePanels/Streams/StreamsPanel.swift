@@ -98,7 +98,7 @@ struct FirstOffset: Sendable {
 
     init(_ stream: QueueID) { self.stream = stream }
 
-    mutating func found(_ offset: Result<Int?, EndpointError>, at now: Duration) {
+    mutating func record(_ offset: Result<Int?, EndpointError>, at now: Duration) {
         answer = (offset, now)
         dueAt = now + Self.interval
     }

@@ -13,7 +13,7 @@ struct MessagesDisappear: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            guard let symptom = queue.disappearing else { return nil }
+            guard let symptom = queue.disappearingSymptom else { return nil }
             let isAlarm = symptom.unread != nil || symptom.rejected?.isDeliberate == false
             return symptom.detection(
                 isAlarm ? .warning : .info, queue.object,
@@ -70,7 +70,7 @@ struct UnreadMessages: Sendable {
         isExpiry = isLosingDelayQueue || ttl.map { Self.isOldEnough(queue, for: $0, over: period) } == true
         // The broker's samples do not show whether an uncounted consumer took the messages. So unless expiry explains
         // the loss, the whole period must be covered by Warren's own readings.
-        guard isExpiry || period <= facts.watched else { return nil }
+        guard isExpiry || period <= facts.observedFor else { return nil }
         perSecond = rate
         seconds = queue.history.map(\.unread).risingFor(atRate: rate, minGap: facts.lag)
     }
@@ -120,7 +120,8 @@ struct RejectedMessages: Sendable {
         deliveriesPerSecond = max(rate, deliveries)
         deliveryLimit = Self.reachedDeliveryLimit(of: queue, rejecting: rate)
         let isRare = perSecond < Self.deliberateShare * deliveriesPerSecond
-        isDeliberate = fate == .noExchange && deliveryLimit == nil && isRare && !facts.troubled.contains(queue.object)
+        isDeliberate =
+            fate == .noExchange && deliveryLimit == nil && isRare && !facts.troubledObjects.contains(queue.object)
     }
 
     /// The queue's delivery limit, if there are enough redeliveries for at least half of the rejected messages to have

@@ -1,8 +1,8 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// A queue will be deleted before its delayed messages are due. It expires while it has no consumer, even with messages, and its
-/// messages are not dead-lettered (RabbitMQ, "Time-to-Live and Expiration": queue TTL).
+/// A queue will be deleted before its delayed messages are due. It expires while it has no consumer, even with
+/// messages, and its messages are not dead-lettered (RabbitMQ, "Time-to-Live and Expiration": queue TTL).
 struct QueueExpires: ProblemRule {
     static let kind = Problem.Kind.queueExpires
     static let layer = Layer.symptom(.disappearing)

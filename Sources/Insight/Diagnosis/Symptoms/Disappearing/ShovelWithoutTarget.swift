@@ -20,7 +20,7 @@ struct ShovelWithoutTarget: ProblemRule {
             // Give a new shovel more time, because it may have declared its queue after the queues were last read. A
             // shovel that was already running at startup needs less time, because the queues are then read on every
             // refresh.
-            let ranFromStart = facts.watched - runningFor < facts.lag
+            let ranFromStart = facts.observedFor - runningFor < facts.lag
             let minRunningTime = ranFromStart ? facts.lag : facts.periods.recent
             guard runningFor >= minRunningTime, let destination = shovel.destination,
                 facts.targets(of: shovel) == []

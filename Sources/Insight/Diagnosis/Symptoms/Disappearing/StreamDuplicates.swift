@@ -1,8 +1,8 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// A stream confirms the messages of a named publisher and stores none of them, because it has seen higher publishing IDs
-/// under that name (RabbitMQ, "Streams": deduplication of published messages).
+/// A stream confirms the messages of a named publisher and stores none of them, because it has seen higher publishing
+/// IDs under that name (RabbitMQ, "Streams": deduplication of published messages).
 struct StreamDuplicates: ProblemRule {
     static let kind = Problem.Kind.streamDuplicates
     static let layer = Layer.symptom(.disappearing)
@@ -44,7 +44,7 @@ struct StreamDuplicates: ProblemRule {
         facts.observed.streamPublishers.values.compactMap { publisher, confirmed in
             let mayGetConfirms = confirmed.unchangedFor < facts.lag
             guard mayGetConfirms, let record = facts.observed.queues[publisher.queue],
-                stillTime(of: record, facts) >= facts.observed.timeRead(.queues)
+                stillTime(of: record, facts) >= facts.observed.readingSpan(of: .queues)
             else { return nil }
             return Doubt(subject: .queue(publisher.queue), lists: needs)
         }

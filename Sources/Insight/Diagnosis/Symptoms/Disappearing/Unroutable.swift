@@ -87,7 +87,7 @@ struct Unroutable: ProblemRule {
 
     /// Whether the exchanges have been listed twice, which shows the one at fault, or it is no use waiting for that.
     private static func isReadyToReport(on exchanges: [Exchange], over window: Seconds, _ facts: Facts) -> Bool {
-        let hasWaited = window > facts.periods.recent && facts.watched > facts.lag && !awaitsExchanges(facts)
+        let hasWaited = window > facts.periods.recent && facts.observedFor > facts.lag && !awaitsExchanges(facts)
         let exchangesListedOnce = exchanges.filter { $0.history.span == 0 }
         let mayBeOptional = exchangesListedOnce.contains { isOptional($0.info, facts) }
         let canReportUnattributed = hasWaited && !mayBeOptional
@@ -198,7 +198,7 @@ struct Unroutable: ProblemRule {
     }
 
     private static func awaitsExchanges(_ facts: Facts) -> Bool {
-        facts.has(.exchanges) && facts.observed.timeRead(.exchanges) == 0
+        facts.has(.exchanges) && facts.observed.readingSpan(of: .exchanges) == 0
     }
 
     /// Whether nothing that matters is lost when this exchange routes a message to no queue.

@@ -1,7 +1,8 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// A virtual host, a user or a connection has as many connections, queues or channels as it may have, so the broker refuses more.
+/// A virtual host, a user or a connection has as many connections, queues or channels as it may have, so the broker
+/// refuses more.
 struct LimitReached: ProblemRule {
     static let kind = Problem.Kind.limitReached
     static let layer = Layer.symptom(.heldBack)

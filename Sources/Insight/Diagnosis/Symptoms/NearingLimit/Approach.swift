@@ -2,7 +2,8 @@ import WarrenBasics
 
 /// A level that will soon reach its limit, or is close to it already.
 ///
-/// Memory and disk use rise and fall like a sawtooth, because the broker frees them in batches. So only the troughs count.
+/// Memory and disk use rise and fall like a sawtooth, because the broker frees them in batches. So only the troughs
+/// count.
 struct Approach: Sendable {
     /// The periods over which the troughs are compared. They do not depend on the patience, which is about consumers.
     private static let periods: [Seconds] = [120, 540, 3_000]
@@ -48,7 +49,8 @@ struct Approach: Sendable {
         lasted = max(closeFor, trend?.period ?? 0)
     }
 
-    /// The rise per second; nil unless the troughs rise, and the level is still rising and higher than it has been before.
+    /// The rise per second; nil unless the troughs rise, and the level is still rising and higher than it has been
+    /// before.
     private static func rate(of levels: Timeline<Int>, over period: Seconds) -> Double? {
         let troughs = levels.valuesByThird(over: period).compactMap { $0.min() }
         guard let firstTrough = troughs.first, let latestTrough = troughs.last, let level = levels.last,

@@ -39,7 +39,7 @@ struct ChannelLeak: ProblemRule {
 
     /// The connections with the most channels, until it is clear whether their number keeps rising.
     static func connectionsInDoubt(_ facts: Facts) -> [Observations.Connection] {
-        guard facts.watched < facts.patience else { return [] }
+        guard facts.observedFor < facts.patience else { return [] }
         let candidates = facts.observed.connections.values.filter {
             $0.channels.last ?? 0 >= minChannels && !usesItsChannels($0, facts)
         }

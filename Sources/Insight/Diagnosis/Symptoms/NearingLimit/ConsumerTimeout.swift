@@ -1,8 +1,8 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// A delivery is close to the consumer timeout, or has exceeded it and was delivered again (RabbitMQ, "Consumers": delivery
-/// acknowledgement timeout).
+/// A delivery is close to the consumer timeout, or has exceeded it and was delivered again (RabbitMQ, "Consumers":
+/// delivery acknowledgement timeout).
 struct ConsumerTimeout: ProblemRule {
     static let kind = Problem.Kind.consumerTimeout
     static let layer = Layer.symptom(.nearingLimit)

@@ -42,7 +42,7 @@ struct QueueFull: ProblemRule {
         let unread = queue.history.map(\.unread)
         // Also look for a single burst of overflow, which would not show as a steady rate.
         let burstWindow = [facts.periods.recent, facts.patience, facts.periods.trend].first {
-            $0 <= queue.soundFor && unread.change(over: $0) > queue.unreadSlack(over: $0)
+            $0 <= queue.countersCompleteFor && unread.change(over: $0) > queue.unreadSlack(over: $0)
         }
         let burstRate = burstWindow.flatMap {
             queue.published.change(over: $0) >= unread.change(over: $0) ? unread.rate(over: $0) : nil

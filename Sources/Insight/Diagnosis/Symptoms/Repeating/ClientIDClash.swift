@@ -48,7 +48,7 @@ struct ClientIDClash: ProblemRule {
     /// The clients whose connections were new at the last reading. After the first readings, this includes only clients
     /// that were seen to reconnect.
     static func doubts(in facts: Facts) -> [Doubt] {
-        let isFirstLook = facts.observed.timeRead(.connections) < facts.lag
+        let isFirstLook = facts.observed.readingSpan(of: .connections) < facts.lag
         return facts.observed.devices.values.compactMap { info, connectedAt in
             guard isFirstLook || connectedAt.rows.count > 1, let lastConnectedAt = connectedAt.last else { return nil }
             let age =

@@ -56,7 +56,7 @@ struct ConnectionChurn: ProblemRule {
         // The lists are read at different moments, so their difference proves something only over a long period.
         facts.observed.vhosts.keys.sorted().compactMap { vhost -> (name: String, rate: Double)? in
             guard let (listedRate, unlistedRate) = publishes(in: vhost.wrappedValue, over: facts.periods.trend, facts),
-                facts.watched >= facts.periods.trend
+                facts.observedFor >= facts.periods.trend
             else { return nil }
             let matchesConnectionRate = unlistedRate >= rate / 2
             let dominatesVhost = unlistedRate > 2 * listedRate
@@ -90,7 +90,7 @@ struct ConnectionChurn: ProblemRule {
     /// The publishes per second in a vhost that none of its listed channels accounts for; nil if those channels mask
     /// them.
     private static func unlistedPublishes(in vhost: String, _ facts: Facts) -> Double? {
-        guard let (listedRate, unlistedRate) = publishes(in: vhost, over: min(facts.patience, facts.watched), facts)
+        guard let (listedRate, unlistedRate) = publishes(in: vhost, over: min(facts.patience, facts.observedFor), facts)
         else {
             return nil
         }

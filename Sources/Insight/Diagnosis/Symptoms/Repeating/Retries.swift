@@ -1,7 +1,8 @@
 import WarrenManagementModel
 import WarrenTopology
 
-/// Messages fail, wait and fail again, and their number does not level off as it would if retries succeeded or were given up.
+/// Messages fail, wait and fail again, and their number does not level off as it would if retries succeeded or were
+/// given up.
 struct Retries: Sendable {
     /// The path that a failed message takes back to the consumers.
     private struct Loop {

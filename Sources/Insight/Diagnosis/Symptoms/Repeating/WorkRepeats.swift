@@ -12,7 +12,7 @@ struct WorkRepeats: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            guard let symptom = queue.repeating else { return nil }
+            guard let symptom = queue.repeatingSymptom else { return nil }
             let isAlarm = symptom.retries != nil || symptom.redeliveries?.isLoop == true
             return symptom.detection(
                 isAlarm ? .warning : .info, queue.object,

@@ -1,8 +1,8 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// A queue with consumers has lost its last binding and gets nothing, while the exchange still gets messages. That happens when
-/// a queue is deleted, and its client declares it again without binding it.
+/// A queue with consumers has lost its last binding and gets nothing, while the exchange still gets messages. That
+/// happens when a queue is deleted, and its client declares it again without binding it.
 struct LostBinding: ProblemRule {
     static let kind = Problem.Kind.lostBinding
     static let layer = Layer.symptom(.stopped)

@@ -4,8 +4,8 @@ import WarrenTopology
 
 /// A queue got messages without a break, and now gets none.
 ///
-/// A job that has finished looks the same, but it disconnects. So this is a warning only if a publisher that has stopped is
-/// still connected, or if the messages had come for as long as the broker remembers.
+/// A job that has finished looks the same, but it disconnects. So this is a warning only if a publisher that has
+/// stopped is still connected, or if the messages had come for as long as the broker remembers.
 struct SilentPublisher: ProblemRule {
     static let kind = Problem.Kind.silentPublisher
     static let layer = Layer.symptom(.stopped)
@@ -72,7 +72,7 @@ struct Silence {
 
     static func all(_ facts: Facts) -> [Silence] {
         guard facts.hasCounters else { return [] }
-        let reportedQueues = facts.troubled.filter { $0.type == .queue && facts.isOpen(.silentPublisher, $0) }
+        let reportedQueues = facts.troubledObjects.filter { $0.type == .queue && facts.isOpen(.silentPublisher, $0) }
         let queues = facts.queues + reportedQueues.compactMap { facts.queue($0.id) }
         return queues.compactMap(Silence.init).uniqued(on: \.queue.id)
     }

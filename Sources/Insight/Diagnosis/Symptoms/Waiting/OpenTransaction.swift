@@ -38,7 +38,7 @@ struct OpenTransaction: ProblemRule {
             guard let channel = facts.observed.channels[name], let client = facts.client(of: channel.info) else {
                 return nil
             }
-            let wasOpenAtFirstLook = counts.span >= facts.observed.timeRead(.channels)
+            let wasOpenAtFirstLook = counts.span >= facts.observed.readingSpan(of: .channels)
             guard wasOpenAtFirstLook, openTime(counts, of: channel) >= counts.span else { return nil }
             return Doubt(subject: client.object, lists: needs)
         }

@@ -1,8 +1,8 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// A reader of a stream falls behind, or retention has removed messages that it has not read. It then skips them without an
-/// error. Only readers that use the stream protocol report their offsets.
+/// A reader of a stream falls behind, or retention has removed messages that it has not read. It then skips them
+/// without an error. Only readers that use the stream protocol report their offsets.
 struct StreamLag: ProblemRule {
     static let kind = Problem.Kind.streamLag
     static let layer = Layer.symptom(.waiting)

@@ -7,7 +7,8 @@ struct WorkWaits: ProblemRule {
     static let layer = Layer.symptom(.waiting)
 
     let standstill: Standstill?
-    /// The consumers that finish nothing. Those that use AMQP 0-9-1 come first, in the order of their stalls, longest first.
+    /// The consumers that finish nothing. Those that use AMQP 0-9-1 come first, in the order of their stalls, longest
+    /// first.
     let holders: [Holder]
     let backlog: BacklogGrowth?
     let unacked: UnackedSurplus?
@@ -23,7 +24,7 @@ struct WorkWaits: ProblemRule {
 
     static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
-            queue.waiting.map {
+            queue.waitingSymptom.map {
                 $0.detection(
                     $0.isAlarm ? .warning : .info, queue.object, lasted: $0.lasted, chart: (.ready, queue.ready))
             }

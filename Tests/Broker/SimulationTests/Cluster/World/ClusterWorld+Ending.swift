@@ -233,7 +233,9 @@ extension ClusterWorld {
                     throw ended("the member of queue \(member.queue) on node \(node.number) has another state")
                 }
                 known[member.queue] = bytes
-                if member.unreadable > 0 { throw ended("queue \(member.queue) has entries that are no batches") }
+                if member.unreadableEntryCount > 0 {
+                    throw ended("queue \(member.queue) has entries that are no batches")
+                }
             }
         }
     }

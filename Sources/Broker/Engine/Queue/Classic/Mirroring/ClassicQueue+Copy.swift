@@ -8,7 +8,7 @@ extension ClassicQueue {
     func addCopy(
         _ record: RecordPosition, _ shape: MessageRecord.Shape, _ message: MirrorOperation.Message
     ) -> Bool {
-        hasSeen(message.sequence)
+        raiseLastSequence(to: message.sequence)
         guard sorted.entry(message.sequence) == nil else {
             node.store.release(record)
             return false
@@ -48,18 +48,18 @@ extension ClassicQueue {
         sorted.insert(entry)
         addBytes(of: entry)
         if entry.isCold { coldReady += 1 }
-        hasSeen(entry.sequence)
+        raiseLastSequence(to: entry.sequence)
     }
 
     /// Removes all messages outside the ranges that the leader holds; returns the ranges that are missing here.
     func keepOnly(_ leaderRanges: [ClosedRange<UInt64>]) -> [ClosedRange<UInt64>] {
         var obsoleteSequences: [UInt64] = []
         _ = sorted.visit(limit: .max) { entry in
-            if !leaderRanges.hold(entry.sequence) { obsoleteSequences.append(entry.sequence) }
+            if !leaderRanges.containsNumber(entry.sequence) { obsoleteSequences.append(entry.sequence) }
             return true
         }
         for sequence in obsoleteSequences { endCopy(of: sequence) }
-        for range in leaderRanges { hasSeen(range.upperBound) }
+        for range in leaderRanges { raiseLastSequence(to: range.upperBound) }
         return leaderRanges.subtracting(sorted.sequenceRuns)
     }
 
@@ -77,7 +77,7 @@ extension ClassicQueue {
 
 extension [ClosedRange<UInt64>] {
     /// Whether any range contains the number. The ranges must be in ascending order.
-    func hold(_ number: UInt64) -> Bool {
+    func containsNumber(_ number: UInt64) -> Bool {
         var low = 0
         var high = count
         while low < high {

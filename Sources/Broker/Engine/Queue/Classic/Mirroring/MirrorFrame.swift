@@ -4,8 +4,8 @@ internal import WarrenJournal
 /// All valid sequences are below this number.
 private let sequenceLimit: UInt64 = 1 << 62
 
-/// The header of all frames between the leader of a mirrored queue and its mirrors. Numbers are little-endian. A frame's
-/// group is the queue's id.
+/// The header of all frames between the leader of a mirrored queue and its mirrors. Numbers are little-endian. A
+/// frame's group is the queue's id.
 ///
 ///     0   epoch            8 bytes
 ///     8   session          8 bytes    the number of the leader's session with this mirror

@@ -1,7 +1,7 @@
 /// The metadata changes that a leader requests: mirrors that are lost, in sync, to be added or to be removed.
 extension MirrorLeader {
     /// The changes to request now.
-    func wanted(at time: UInt64) -> [MirrorChange] {
+    func changesToRequest(at time: UInt64) -> [MirrorChange] {
         guard let mirroring else { return [] }
         if !sessions.contains(where: \.isBehind) { isSyncAsked = false }
         if wantsSync { beginSync() }
@@ -13,7 +13,7 @@ extension MirrorLeader {
             guard let session = session(mirror.node), hasAllEarlierMessages(session) else { continue }
             if hasCaughtUp(session) { kinds.append(.synchronised(mirror)) }
         }
-        if let betterLeader = mirrors.better(than: mirroring.leader.node, of: queue, mirroring) {
+        if let betterLeader = mirrors.preferredLeader(insteadOf: mirroring.leader.node, of: queue, mirroring) {
             kinds.append(.promoted(betterLeader))
         }
         addPlacementChanges(for: mirroring, to: &kinds)

@@ -8,7 +8,7 @@ extension MirrorLeader {
     /// Handles an operator's request to synchronise the mirrors that lack messages.
     func askForSync() {
         isSyncAsked = true
-        mirrors.review()
+        mirrors.scheduleReview()
     }
 
     /// Cancels the synchronisation at an operator's request. The mirror is removed and joins again, because a later
@@ -27,7 +27,7 @@ extension MirrorLeader {
 
     /// Adds an operation that changes nothing, and returns its number. A mirror that acknowledges this marker has all
     /// earlier operations.
-    func mark() -> UInt64 {
+    func appendMarker() -> UInt64 {
         hasDelivered = true
         flushEnded()
         noteSending()

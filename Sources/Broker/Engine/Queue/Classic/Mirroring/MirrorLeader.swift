@@ -120,7 +120,7 @@ final class MirrorLeader {
     func continueSync() {
         guard let isComplete = sync?.proceed(), isComplete, let session = sync?.session else { return }
         session.predating = 0
-        mirrors.review()
+        mirrors.scheduleReview()
         endSync()
     }
 
@@ -239,7 +239,7 @@ final class MirrorLeader {
         failed.append(peer)
         if session.isCounted { failedInSync.append(peer) }
         mirrorCompared()
-        mirrors.review()
+        mirrors.scheduleReview()
     }
 
     // MARK: Operations
@@ -271,7 +271,7 @@ final class MirrorLeader {
         sync?.ended(entry.sequence)
         for session in sessions where session.isBehind && entry.arrival <= session.predatesThrough {
             session.predating -= 1
-            if !session.isBehind { mirrors.review() }
+            if !session.isBehind { mirrors.scheduleReview() }
         }
         noteSending()
     }
@@ -304,7 +304,7 @@ final class MirrorLeader {
                 lastOperation, .endedRanges(ranges), byteCount: ranges.count * MirrorOperation.endedRangeBytes)
             guard session.isBehind else { continue }
             session.predating -= countThrough(session.predatesThrough)
-            if !session.isBehind { mirrors.review() }
+            if !session.isBehind { mirrors.scheduleReview() }
         }
         noteSending()
     }
@@ -354,10 +354,10 @@ final class MirrorLeader {
     var isHoldingBackMirrors: Bool { !openTransactions.isEmpty }
 
     /// Stops holding back operations for a transaction, which is now durable.
-    func letGo(_ end: TransactionEnd) {
+    func stopHoldingBack(for end: TransactionEnd) {
         openTransactions.removeAll { $0.end === end }
         noteSending()
-        mirrors.review()
+        mirrors.scheduleReview()
     }
 
     /// Sends each mirror as many operations as its window allows.
@@ -441,7 +441,7 @@ final class MirrorLeader {
         releaseWaiters()
         // A new mirror may now be ready to be synchronised, or to be listed as in sync.
         let mayHaveAdvanced = isFirstAnswer || session.joinsAt != nil
-        if mayHaveAdvanced, let mirroring, !mirroring.isInSync(session.node) { mirrors.review() }
+        if mayHaveAdvanced, let mirroring, !mirroring.isInSync(session.node) { mirrors.scheduleReview() }
         if sync?.session === session { continueSync() }
     }
 
@@ -548,7 +548,7 @@ final class MirrorLeader {
             if isDone, let recorder = node.recorder, recorder.isWatching { recorder.mirrored(queue, for: channel) }
         case .control(let number): node.answerControl(number, isDone ? .done : .failed(.leaderChanged))
         case .commit(let end): end.partEnded(isDone: isDone, in: node)
-        case .deadLetter(let letter): letter.goOn(isDone: isDone)
+        case .deadLetter(let letter): letter.stepEnded(isDone: isDone)
         }
     }
 }

@@ -56,7 +56,7 @@ final class MirrorSync {
         // A closed channel requeues its deliveries over several ticks, so wait until every message from before the
         // mirror joined has been sent.
         if hasSentUnacked, requeuedEntries.isEmpty, copiedSequences.count >= session.predating {
-            lastOperation = leader.mark()
+            lastOperation = leader.appendMarker()
         }
         return false
     }
@@ -66,7 +66,7 @@ final class MirrorSync {
         while !isReading, !hasSentReady, session.backlog < Limits.mirrorWindowBytes {
             let entries = classic.readyEntries(
                 after: scannedUpTo, through: classic.highestSequence(ofArrival: session.predatesThrough),
-                limit: node.slice(Limits.mirrorCopiedPerSlice))
+                limit: node.sliceLimit(Limits.mirrorCopiedPerSlice))
             guard let lastEntry = entries.last else {
                 hasSentReady = true
                 return
@@ -79,7 +79,7 @@ final class MirrorSync {
     /// Sends requeued messages, until the mirror's window is full or some must be read back.
     private func sendRequeued() {
         while !isReading, !requeuedEntries.isEmpty, session.backlog < Limits.mirrorWindowBytes {
-            let part = Array(requeuedEntries.suffix(node.slice(Limits.mirrorCopiedPerSlice)))
+            let part = Array(requeuedEntries.suffix(node.sliceLimit(Limits.mirrorCopiedPerSlice)))
             requeuedEntries.removeLast(part.count)
             sendReady(part.compactMap { classic.entry($0.sequence) })
         }
@@ -194,7 +194,7 @@ final class MirrorSync {
     ) -> QueueEntry? {
         if isMissingAFailure { return classic.warmed(entry, from: fetch, index) }
         // Compaction may have moved an unacknowledged message, so a missing record is not a disk failure.
-        return try? classic.found(entry, in: fetch, index)
+        return try? classic.entryIfFound(entry, in: fetch, index)
     }
 
     /// Sends a message, unless it has been sent.
@@ -226,6 +226,6 @@ final class MirrorSync {
     }
 
     func purged(_ ranges: [ClosedRange<UInt64>]) {
-        copiedSequences = copiedSequences.filter { !ranges.hold($0) }  // order-free: the result is a set.
+        copiedSequences = copiedSequences.filter { !ranges.containsNumber($0) }  // order-free: the result is a set.
     }
 }

@@ -29,7 +29,7 @@ final class MirroredDeadLetter {
 
     /// Called when the dead letter is on disk, or on the mirrors of one target queue. `isDone` is false if another node
     /// leads that queue now and may lack the dead letter.
-    func goOn(isDone: Bool) {
+    func stepEnded(isDone: Bool) {
         guard isDone else { return publishAgain() }
         currentTarget = pendingTargets.popLast()
         if let currentTarget { return currentTarget.wait(.deadLetter(self)) }
@@ -42,7 +42,7 @@ final class MirroredDeadLetter {
     /// Sends the dead letter to the current leader of the target queue, which may then have it twice.
     private func publishAgain() {
         // Wait until this node has applied all metadata changes that arrived together.
-        leader.node.later(
+        leader.node.scheduleTask(
             .control { [self] node in
                 commitLetterAgain(in: node)
                 return true
@@ -54,14 +54,14 @@ final class MirroredDeadLetter {
         // needed.
         guard queue.isLocal, let target = currentTarget?.queue else {
             pendingTargets = []
-            return goOn(isDone: true)
+            return stepEnded(isDone: true)
         }
         var repeatedLetter = letter
         repeatedLetter.queues = [target]
         if let record = repeatedLetter.message.record { node.store.memory.retain(record) }
         var transaction = Transaction()
         transaction.publishes = [repeatedLetter]
-        let end = TransactionEnd(committing: transaction) { [self] isWhole in goOn(isDone: isWhole) }
-        node.later(.endTransaction(end))
+        let end = TransactionEnd(committing: transaction) { [self] isWhole in stepEnded(isDone: isWhole) }
+        node.scheduleTask(.endTransaction(end))
     }
 }

@@ -71,7 +71,7 @@ final class Mirrors {
             queue.mirrorLeader?.peerUp(peer)
             if queue.home?.node == peer { queue.reattachConsumers() }
         }
-        review()
+        scheduleReview()
     }
 
     func peerDown(_ peer: UInt32) {
@@ -84,7 +84,7 @@ final class Mirrors {
             queue.mirrorLeader?.peerDown(peer)
             queue.mirror?.peerDown(peer)
         }
-        review()
+        scheduleReview()
     }
 
     private var mirroredQueues: [Queue] {
@@ -98,7 +98,7 @@ final class Mirrors {
             mayDispatchWaiting = true
             for queue in mirroredQueues { queue.beginMirroring() }
         }
-        review()
+        scheduleReview()
     }
 
     // MARK: Frames
@@ -169,7 +169,7 @@ final class Mirrors {
     }
 
     /// Makes the next tick retry the frames in `waiting`, because a mirror here may be able to accept them now.
-    func noteFeeding() { mayDispatchWaiting = true }
+    func retryWaitingFrames() { mayDispatchWaiting = true }
 
     func noteSending(_ leader: MirrorLeader) { sending.append(leader) }
     func noteAcknowledging(_ mirror: Mirror) { acknowledging.append(mirror) }
@@ -200,7 +200,7 @@ final class Mirrors {
         guard !isStillBehind else { return }
         node.isMirrorBehind = false
         node.store.resumeWriters()
-        if !node.alarms.isShort { node.resumeReading() }
+        if !node.alarms.isRaised { node.resumeReading() }
     }
 
     /// This node is stopping: stops waiting for mirrors that have been sent everything.
@@ -228,7 +228,7 @@ final class Mirrors {
     // MARK: Placement
 
     /// Schedules a check, in the next tick, of whether any queue needs different mirrors or a new leader.
-    func review() { reviewAt = 0 }
+    func scheduleReview() { reviewAt = 0 }
 
     /// When a tick is due even if nothing happens.
     var nextDeadline: UInt64? { member.isServing ? reviewAt : nil }
@@ -253,7 +253,7 @@ final class Mirrors {
         for queue in node.topology.queues.slots {
             guard let queue, queue.mayBeMirrored else { continue }
             if let leader = queue.mirrorLeader {
-                changes += leader.wanted(at: time)
+                changes += leader.changesToRequest(at: time)
                 if leader.isUnsettled { isUnsettled = true }
             } else if queue.isLocal {
                 changes += initialChanges(for: queue)
@@ -325,7 +325,7 @@ final class Mirrors {
 
     /// If the policy names the nodes and the leader is not one of them, a mirror in sync on a named node becomes the
     /// leader (RabbitMQ, "Classic Queue Mirroring": "Nodes" policy and migrating leaders).
-    func better(than leader: UInt32, of queue: Queue, _ mirroring: QueueMirroring) -> QueueHome? {
+    func preferredLeader(insteadOf leader: UInt32, of queue: Queue, _ mirroring: QueueMirroring) -> QueueHome? {
         guard case .nodes(let names)? = queue.mirrorPolicy?.mode else { return nil }
         func isNamed(_ number: UInt32) -> Bool { names.contains(node.nodeName(number)) }
         guard !isNamed(leader), let mirror = mirroring.inSync.first(where: { isNamed($0.node) }) else { return nil }
@@ -340,7 +340,7 @@ final class Mirrors {
     }
 
     /// Chooses the initial mirrors of a new queue according to its policy, leaving out nodes that are down.
-    func beginning(_ settings: QueueDefinition, _ name: String, in host: String) -> [QueueHome] {
+    func initialMirrors(for settings: QueueDefinition, named name: String, in host: String) -> [QueueHome] {
         guard !settings.isQuorum, settings.exclusiveOwner == nil, let home = settings.home,
             let policy = node.mirrorPolicy(ofQueue: name, in: host)
         else { return [] }

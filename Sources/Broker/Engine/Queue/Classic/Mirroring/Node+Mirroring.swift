@@ -26,14 +26,15 @@ extension Node {
             queue.mirroringChanged(to: newMirroring)
         }
         // The mirrors on the restarted node can be promoted from now on, so check whether any queue needs one.
-        cluster?.mirrors.review()
+        cluster?.mirrors.scheduleReview()
     }
 
     /// Promotes a mirror of each transient queue that was led by a node that has gone down.
     func mirrorsEnded(on home: QueueHome, at index: UInt64) {
         for queue in queuesByAge where !queue.isDurable {
             guard let mirroring = queue.mirroring, mirroring.leader.node == home.node,
-                mirroring.leader.incarnation <= home.incarnation, let newMirroring = mirroring.succeeded(at: index)
+                mirroring.leader.incarnation <= home.incarnation,
+                let newMirroring = mirroring.promotingOldestMirror(at: index)
             else { continue }
             queue.mirroringChanged(to: newMirroring)
         }
@@ -46,7 +47,7 @@ extension Node {
             queue.mirroringChanged(
                 to: QueueMirroring(leader: home, index: queue.id, inSync: queue.settings.mirrors))
         }
-        if queue.mirrorPolicy != nil { cluster.mirrors.review() }
+        if queue.mirrorPolicy != nil { cluster.mirrors.scheduleReview() }
     }
 
     /// The leaders and mirrors of all mirrored queues, by queue id.

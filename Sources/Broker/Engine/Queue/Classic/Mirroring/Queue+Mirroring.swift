@@ -28,7 +28,7 @@ extension Queue {
         let old = mirroring
         guard old != new else { return }
         mirroring = new
-        defer { mirrorsOfNode?.review() }
+        defer { mirrorsOfNode?.scheduleReview() }
         guard let mirrors = mirrorsOfNode, mirrors.isRestored else { return switchLeader(to: new.leader.node) }
         // `classic` is set if this node has led the queue until now.
         let isLeaderNow = new.leader.node == node.number
@@ -38,7 +38,7 @@ extension Queue {
         case (let classic?, true) where old?.epoch != new.epoch:
             classic.endLeading(isDone: false)
             // Another node may have led the queue in between and delivered messages, so mark all as redelivered.
-            classic.markAll()
+            classic.markAllRedelivered()
             beginMirroring()
         case (let classic?, true):
             if let old { node.recordMirrors(of: self, old, new) }
@@ -55,7 +55,7 @@ extension Queue {
         guard let mirroring, let mirrors = mirrorsOfNode else { return }
         guard let classic else { return follow(in: mirrors) }
         // Number new messages from this epoch's floor, so that their arrival numbers exceed those of earlier epochs.
-        classic.hasSeen(mirroring.arrivalFloor)
+        classic.raiseLastSequence(to: mirroring.arrivalFloor)
         lead(classic, in: mirrors)
     }
 
@@ -78,7 +78,7 @@ extension Queue {
     private func follow(in mirrors: Mirrors) {
         if let mirroring, mirroring.isMirror(node.number) {
             if let copy = storedOrNew(), copy.mirror == nil { copy.mirror = Mirror(copy, in: mirrors) }
-            mirrors.noteFeeding()
+            mirrors.retryWaitingFrames()
         } else if let copy = stored, let mirror = copy.mirror.take() {
             mirror.end()
             copy.discardReady()
@@ -122,7 +122,7 @@ extension Queue {
         guard let copy = storedOrNew() else { return }
         copy.mirror.take()?.end()
         switchLeader(to: node.number)
-        copy.markAll()
+        copy.markAllRedelivered()
         let requeued = copy.readyCount(through: copy.deliveredUpTo)
         copy.hasExpiring = copy.readyCount > 0
         copy.reading.checkedUpTo = 0
@@ -133,7 +133,7 @@ extension Queue {
             resume(consumer)
         }
         copy.noteLength()
-        if copy.hasExpiring { copy.expiryIsDue() }
+        if copy.hasExpiring { copy.expiryTimerFired() }
         // Only the old leader knew when the queue was last used, so restart the queue's `x-expires` timer.
         copy.touch()
         copy.resumeDeliveries()
@@ -205,7 +205,9 @@ extension Channel {
     /// Cancels a consumer on all nodes but the queue's current home.
     func detach(_ consumer: Consumer, exceptFrom home: UInt32?) {
         for relay in connection.sortedRelays where relay.home != home {
-            guard let relayChannel = relay.known(reference), relayChannel.consumers[consumer.tag] === consumer else {
+            guard let relayChannel = relay.existingChannel(for: reference),
+                relayChannel.consumers[consumer.tag] === consumer
+            else {
                 continue
             }
             relayChannel.consumers[consumer.tag] = nil

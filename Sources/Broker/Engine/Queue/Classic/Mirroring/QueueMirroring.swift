@@ -20,7 +20,7 @@ struct QueueMirroring: Hashable, Sendable {
     /// The position of the epoch within an arrival number (see `QueueEntry.sequence`); the bits below it count
     /// messages. This keeps the sequences of a queue's messages unique even across leaders.
     static let epochShift: UInt64 = 40
-    /// An epoch must fit between `epochShift` and bit 62, because all sequences are below 2^62.
+    /// A decoded epoch with more bits than this is malformed.
     private static let epochBits: UInt64 = 22
 
     /// The first epoch of a queue.
@@ -115,7 +115,7 @@ struct QueueMirroring: Hashable, Sendable {
     }
 
     /// The leader is gone permanently: the oldest mirror in sync becomes the leader. Nil if there is none.
-    func succeeded(at index: UInt64) -> QueueMirroring? {
+    func promotingOldestMirror(at index: UInt64) -> QueueMirroring? {
         guard let newLeader = inSync.first else { return nil }
         var result = self
         result.beginEpoch(ledBy: newLeader, at: index)
@@ -213,7 +213,6 @@ extension QueueMirroring {
         for home in try QueueHome.list(from: &reader) {
             unsynchronised.append(JoiningMirror(home: home, index: try reader.readUInt64()))
         }
-        // A higher epoch would not fit into a sequence.
         guard epoch >> Self.epochBits == 0 else { throw .malformed }
     }
 }

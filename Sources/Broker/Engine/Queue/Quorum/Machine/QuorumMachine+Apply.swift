@@ -70,7 +70,7 @@ extension QuorumMachine {
     private mutating func apply(
         _ bytes: UnsafeRawBufferPointer, _ header: QuorumBatchHeader, slot: UInt32, effects: inout QuorumEffects
     ) {
-        guard let origin = enter(header, effects: &effects) else { return serve(effects: &effects) }
+        guard let origin = registerSender(of: header, effects: &effects) else { return serve(effects: &effects) }
         defer { serve(effects: &effects) }
         guard header.first <= origin.next else {
             // Earlier commands were lost, so skip this batch and ask the node to resend from the first missing one.

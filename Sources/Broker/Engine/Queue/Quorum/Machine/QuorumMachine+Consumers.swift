@@ -30,7 +30,7 @@ extension QuorumMachine {
             if !consumer.hasCredit {
                 leaveRotation(consumer)
             } else if rotation.count > 1 {
-                rotation.enter(rotation.removeFirst())
+                rotation.insertByPriority(rotation.removeFirst())
             }
         }
     }
@@ -173,7 +173,7 @@ extension QuorumMachine {
     mutating func enterRotation(_ consumer: QuorumConsumer) {
         guard !consumer.isInRotation, isActive(consumer), consumer.hasCredit else { return }
         consumer.isInRotation = true
-        rotation.enter(consumer)
+        rotation.insertByPriority(consumer)
     }
 
     /// Whether a consumer gets deliveries: it is not cancelled, and does not wait for the single active one.

@@ -70,7 +70,7 @@ struct QuorumMachine: ~Copyable {
     var liveBytes: Int {
         var bytes = messageBytes + (readyCount + unackedCount + deadLetters.count) * QuorumSnapshot.entryBytes
         for origin in origins {
-            bytes += QuorumSnapshot.originBytes + origin.stored.count * QuorumSnapshot.answerBytes
+            bytes += QuorumSnapshot.originBytes + origin.storedAnswers.count * QuorumSnapshot.answerBytes
             bytes += (origin.consumers.count + origin.prepared.count) * QuorumSnapshot.consumerBytes
         }
         return bytes
@@ -93,12 +93,12 @@ struct QuorumMachine: ~Copyable {
     /// confirm until the node reports that it has received them, because an earlier reply may have been lost.
     func refusals(before place: QuorumEffects.Place) -> [UInt64] {
         guard let origin = origin(place.node), origin.incarnation == place.incarnation else { return [] }
-        return origin.stored.filter { $0.kind == nil && $0.number <= place.number }.map(\.number)
+        return origin.storedAnswers.filter { $0.kind == nil && $0.number <= place.number }.map(\.number)
     }
 
     /// Returns the state of the node that sent a batch, after resetting it if the incarnation is new. Returns nil if
     /// the batch is from an earlier incarnation.
-    mutating func enter(_ header: QuorumBatchHeader, effects: inout QuorumEffects) -> QuorumOrigin? {
+    mutating func registerSender(of header: QuorumBatchHeader, effects: inout QuorumEffects) -> QuorumOrigin? {
         guard let knownOrigin = origin(header.node) else {
             let newOrigin = QuorumOrigin(node: header.node, incarnation: header.incarnation)
             let place = origins.firstIndex { $0.node > header.node } ?? origins.count

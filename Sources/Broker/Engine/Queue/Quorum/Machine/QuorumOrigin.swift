@@ -18,7 +18,7 @@ final class QuorumOrigin {
     /// The node has received the answers of all commands below this number.
     private(set) var floor: UInt64 = 1
     /// The answers that the node may not have received yet, sorted by command number. None is below `floor`.
-    private(set) var stored: Deque<Stored> = []
+    private(set) var storedAnswers: Deque<Stored> = []
     /// The last transaction that has been applied, from any incarnation of the node.
     var lastTransaction: UInt64 = 0
     /// The node's consumers, sorted by id.
@@ -38,7 +38,7 @@ final class QuorumOrigin {
         self.incarnation = incarnation
         next = 1
         floor = 1
-        stored = []
+        storedAnswers = []
         consumers = []
     }
 
@@ -47,26 +47,26 @@ final class QuorumOrigin {
     func raiseFloor(to number: UInt64) {
         guard number > floor else { return }
         floor = min(number, next)
-        while let first = stored.first, first.number < floor { stored.removeFirst() }
+        while let first = storedAnswers.first, first.number < floor { storedAnswers.removeFirst() }
     }
 
     func store(_ answer: Stored) {
-        if answer.number >= floor { stored.append(answer) }
+        if answer.number >= floor { storedAnswers.append(answer) }
     }
 
     func answer(to number: UInt64) -> Stored? {
         var low = 0
-        var high = stored.count
+        var high = storedAnswers.count
         while low < high {
             let middle = (low + high) / 2
-            if stored[middle].number < number { low = middle + 1 } else { high = middle }
+            if storedAnswers[middle].number < number { low = middle + 1 } else { high = middle }
         }
-        return low < stored.count && stored[low].number == number ? stored[low] : nil
+        return low < storedAnswers.count && storedAnswers[low].number == number ? storedAnswers[low] : nil
     }
 
     /// Discards the stored answers when the node is down, because they may refer to consumers that have been ended.
     /// Refusals of publishes stay, because the node must get the same answer when it asks again.
-    func forgetAnswers() { stored.removeAll { $0.kind != nil } }
+    func forgetAnswers() { storedAnswers.removeAll { $0.kind != nil } }
 
     // MARK: Consumers
 
@@ -122,6 +122,6 @@ final class QuorumOrigin {
         self.next = next
         self.floor = floor
         self.lastTransaction = lastTransaction
-        self.stored = stored
+        self.storedAnswers = stored
     }
 }

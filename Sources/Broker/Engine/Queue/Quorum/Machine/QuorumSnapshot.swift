@@ -82,8 +82,8 @@ extension QuorumMachine {
         bytes.appendNumber(origin.next)
         bytes.appendNumber(origin.floor)
         bytes.appendNumber(origin.lastTransaction)
-        bytes.appendNumber(UInt32(origin.stored.count))
-        for answer in origin.stored {
+        bytes.appendNumber(UInt32(origin.storedAnswers.count))
+        for answer in origin.storedAnswers {
             bytes.appendNumber(answer.number)
             bytes.append(answer.kind?.rawValue ?? 0)
             bytes.appendNumber(answer.value)

@@ -22,7 +22,7 @@ struct ConfirmsBox: BoxView {
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
         let page = state.monitor.channels.value
         let scope = page.flatMap { $0.isWhole ? nil : "\(Figures.count($0.itemCount)) channels" }
-        return TitledBox("Confirms", count: scope, note: size.rows < 3 ? unsafe(width: size.columns - 2) : nil)
+        return TitledBox("Confirms", count: scope, note: size.rows < 3 ? noConfirmsText(width: size.columns - 2) : nil)
     }
 
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
@@ -34,7 +34,7 @@ struct ConfirmsBox: BoxView {
             for (row, line) in lines.enumerated() { canvas.put(line, .warning, column: 0, row: row) }
             return drawCharts(rows: lines.count..<max(lines.count, size.rows), &canvas)
         }
-        if let gap = monitor.ratesGap { return canvas.putEmpty("Unknown: \(gap)") }
+        if let gap = monitor.noRatesReason { return canvas.putEmpty("Unknown: \(gap)") }
 
         var lines = [counts(width: size.columns)]
         if size.rows >= 3, let summary { lines.append([(usageText(summary, width: size.columns), .dim)]) }
@@ -45,8 +45,8 @@ struct ConfirmsBox: BoxView {
 
     /// Says whether the publishers use confirms.
     private func usageText(_ summary: ConfirmSummary, width: Int) -> String {
-        if summary.unsafe.isEmpty, summary.confirming == 0 { return "no channel uses confirms" }
-        return unsafe(width: width) ?? "all publishers use confirms"
+        if summary.channelsWithoutConfirms.isEmpty, summary.confirming == 0 { return "no channel uses confirms" }
+        return noConfirmsText(width: width) ?? "all publishers use confirms"
     }
 
     private func drawCharts(rows: Range<Int>, _ canvas: inout Canvas) {
@@ -68,13 +68,14 @@ struct ConfirmsBox: BoxView {
     /// The counts of publishes that await a confirm, channels whose confirms are late, and refused publishes. If they
     /// do not all fit, the warnings come first.
     private func counts(width: Int) -> [Phrase] {
-        guard let summary else { return [(state.monitor.channels.absence ?? "Loading …", .dim)] }
+        guard let summary else { return [(state.monitor.channels.placeholderText ?? "Loading …", .dim)] }
         guard let count = summary.waiting else {
             return [(width < 40 ? "waiting: not reported" : "LavinMQ does not report waiting or nacks", .dim)]
         }
         let waitingPhrase: Phrase = ("\(Figures.count(count)) waiting", .text)
         let troubles: [Phrase] = [
-            summary.late > 0 ? (summary.late.counting("channel") + " late", .warning) : ("0 late", .dim),
+            summary.overdueChannelCount > 0
+                ? (summary.overdueChannelCount.counting("channel") + " late", .warning) : ("0 late", .dim),
             summary.refused > 0 ? ("~\(Figures.perSecond(summary.refused)) refused", .warning) : ("0 refused", .dim),
         ]
 
@@ -86,8 +87,8 @@ struct ConfirmsBox: BoxView {
     }
 
     /// The clients that publish without confirms; nil if there are none.
-    private func unsafe(width: Int) -> String? {
-        guard let channels = summary?.unsafe, let busiestChannel = channels.first else { return nil }
+    private func noConfirmsText(width: Int) -> String? {
+        guard let channels = summary?.channelsWithoutConfirms, let busiestChannel = channels.first else { return nil }
         let name = busiestChannel.connectionDetails?.clientTitle ?? busiestChannel.title
         let moreSuffix = channels.count > 1 ? " +\(channels.count - 1)" : ""
         let rate = Figures.perSecond(channels.reduce(0) { $0 + $1.publishRate })

@@ -66,12 +66,12 @@ struct ExchangesBox: BoxView {
         let total = state.monitor.exchanges.value?.totalCount
         return TitledBox(
             "Exchanges", count: total.map { Figures.part(slots.count, of: $0) },
-            note: state.monitor.ratesGap)
+            note: state.monitor.noRatesReason)
     }
 
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
         guard !routes.isEmpty else {
-            return canvas.putEmpty(state.monitor.exchanges.absence ?? "No exchange has traffic or bindings.")
+            return canvas.putEmpty(state.monitor.exchanges.placeholderText ?? "No exchange has traffic or bindings.")
         }
         let visibleRoutes = slots.compactMap { slot in routes.first { $0.exchange.id == slot.ref.id } }
 
@@ -89,7 +89,7 @@ struct ExchangesBox: BoxView {
             canvas.put(
                 [(name, problemRole ?? (isIdle ? .dim : .title)), (vhost, .dim), (type, .dim)], row: area.row,
                 end: end - Self.rateWidth)
-            let rate = exchange.publishIn?.rate ?? (state.monitor.ratesGap == nil ? 0 : nil)
+            let rate = exchange.publishIn?.rate ?? (state.monitor.noRatesReason == nil ? 0 : nil)
             canvas.put(Figures.perSecond(rate), problemRole ?? (isIdle ? .dim : .text), endingAt: end, row: area.row)
             let points = state.monitor.history.object(.exchange(exchange.id))
             canvas.putTrend(

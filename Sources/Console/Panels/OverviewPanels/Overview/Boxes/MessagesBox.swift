@@ -38,10 +38,10 @@ struct MessagesBox: BoxView {
     }
 
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
-        if let absence = monitor.overview.absence { return canvas.putEmpty(absence) }
+        if let placeholderText = monitor.overview.placeholderText { return canvas.putEmpty(placeholderText) }
         let area = Rect(canvas.size)
         let axis = state.trafficAxis
-        if let gap = monitor.ratesGap {
+        if let gap = monitor.noRatesReason {
             let words = TextWidth.wrap("No rates: " + gap, area.columns, limit: 2)
             for (row, line) in words.enumerated() { canvas.put(line, .dim, column: 0, row: row) }
             return backlog.draw(in: area.below(words.count), axis: axis, &canvas)

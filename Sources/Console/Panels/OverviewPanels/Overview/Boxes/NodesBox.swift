@@ -63,7 +63,7 @@ struct NodesBox: BoxView {
     }
 
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
-        if let absence = state.monitor.listedNodes.absence { return canvas.putEmpty(absence) }
+        if let placeholderText = state.monitor.listedNodes.placeholderText { return canvas.putEmpty(placeholderText) }
         let context = NodeContext(state.monitor)
         let visibleNodes = slots.compactMap { slot in nodes.first { $0.name == slot.ref.id.name } }
         let width = slots.first?.area.columns ?? 0

@@ -47,7 +47,7 @@ struct QueuesBox: BoxView {
         guard !queues.isEmpty else {
             let hint =
                 state.refusal(of: .declareQueue) == nil ? " \(state.keyName(of: .declareQueue)) declares one." : ""
-            return canvas.putEmpty(state.monitor.queues.absence ?? state.monitor.emptyText(.queues) + hint)
+            return canvas.putEmpty(state.monitor.queues.placeholderText ?? state.monitor.emptyText(.queues) + hint)
         }
         let visibleQueues = slots.compactMap { slot in queues.first { $0.id == slot.ref.id } }
         let columns = columns(for: visibleQueues)

@@ -56,7 +56,7 @@ struct UnackedBox: BoxView {
         Plot([state.traffic(label, brokerTotal.map(Double.init), .unacked, \.unacknowledged)], .count).draw(
             in: Rect(canvas.size).top(top), axis: state.trafficAxis, &canvas)
         guard !slots.isEmpty else {
-            return canvas.putEmpty(state.monitor.queues.absence ?? "No unacked messages.", from: top)
+            return canvas.putEmpty(state.monitor.queues.placeholderText ?? "No unacked messages.", from: top)
         }
         let visibleQueues = slots.compactMap { slot in queues.first { $0.id == slot.ref.id } }
         let wideWidth = 48
