@@ -37,4 +37,15 @@ struct StoppingTests {
         #expect(try await consuming.value == 0)
         await #expect(throws: BrokerError.stopped) { try await connection.declareQueue("again") }
     }
+
+    @Test("whoever waits for a disk failure after the broker has stopped is told at once that there was none")
+    func storageFailureAfterStop() async throws {
+        let broker = try await RunningBroker.start(port: nil)
+        try await broker.stop()
+        // The wait cannot be cancelled, so only a task of its own lets the time limit end this test.
+        let (answers, answered) = AsyncStream.makeStream(of: Bool.self)
+        Task { answered.yield(await broker.storageFailure() != nil) }
+        let hasFailed = await answers.first { _ in true }
+        #expect(hasFailed == false)
+    }
 }

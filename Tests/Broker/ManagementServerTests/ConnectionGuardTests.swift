@@ -40,4 +40,16 @@ import Testing
         }
         #expect(!channel.isActive)
     }
+
+    @Test("only a client of HTTP/1.1 can ask for an interim answer", arguments: [HTTPVersion.http1_0, .http1_1])
+    func expectHeader(version: HTTPVersion) throws {
+        let channel = EmbeddedChannel(handler: ConnectionGuard())
+        let sent = HTTPRequestHead(version: version, method: .PUT, uri: "/", headers: ["Expect": "100-continue"])
+        try channel.writeInbound(HTTPServerRequestPart.head(sent))
+        guard case .head(let passed)? = try channel.readInbound(as: HTTPServerRequestPart.self) else {
+            Issue.record("the request was not passed on")
+            return
+        }
+        #expect(passed.headers.contains(name: "expect") == (version == .http1_1))
+    }
 }

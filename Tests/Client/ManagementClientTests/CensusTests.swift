@@ -198,6 +198,17 @@ import WarrenManagementModel
             ])
     }
 
+    @Test("two samples of a counter give a rate only if they are at least a second apart", arguments: [0, 999, 1_000])
+    func closeSamples(milliseconds: Int) throws {
+        let kept = try samples(
+            """
+            {"message_stats": {"publish_details": {"samples": [
+                {"sample": 213, "timestamp": \(1_798_260_610_000 + milliseconds)},
+                {"sample": 203, "timestamp": 1798260610000}]}}}
+            """)
+        #expect(kept == (milliseconds < 1_000 ? [] : [KeptSample(age: .zero, figures: [.publish: 10])]))
+    }
+
     @Test("LavinMQ's logs are levels and rates, the oldest first")
     func lavinMQ() throws {
         let kept = try samples(

@@ -38,6 +38,26 @@ import WarrenMessagesModel
         }
     }
 
+    @Test("the alarms of nodes come from the health check only if the statistics are off", arguments: [false, true])
+    func alarmsWithoutStatistics(areOff: Bool) async throws {
+        try await withEndpoint({ request in
+            switch request.line {
+            case "GET /api/overview":
+                .json(#"{"product_name": "RabbitMQ", "rabbitmq_version": "3.10.8", "disable_stats": \#(areOff)}"#)
+            case "GET /api/health/checks/alarms":
+                .json(#"{"status": "failed", "alarms": [{"node": "a", "resource": "memory"}]}"#, status: 503)
+            case let line where line.hasPrefix("GET /api/nodes"):
+                .json(#"[{"name": "a", "running": true}, {"name": "b", "running": true}]"#)
+            default: .json("{}", status: 404)
+            }
+        }) { endpoint, _ in
+            _ = try await endpoint.overview()
+            let alarms = try await endpoint.nodes().map(\.memAlarm)
+            let expected: [Bool?] = areOff ? [true, false] : [nil, nil]
+            #expect(alarms == expected)
+        }
+    }
+
     @Test(
         "policies count as absent only if the broker does not know their path",
         arguments: ["/api/policies", "/api/operator-policies"], [403, 404, 500])

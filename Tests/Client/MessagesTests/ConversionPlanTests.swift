@@ -66,6 +66,15 @@ struct ConversionPlanTests {
         #expect(binding.obstacleToConversion(exchangeType: "headers") != nil)
     }
 
+    @Test(
+        "it warns that refused messages are no longer dead-lettered, if they were",
+        arguments: ["reject-publish-dlx", "reject-publish"])
+    func refusedDeadLetters(overflow: String) throws {
+        let warnings = try plan(#""arguments": {"x-max-length": 9, "x-overflow": "\#(overflow)"},"#).warnings
+        let isWarned = warnings.contains { $0.hasSuffix("but no longer dead-letters them.") }
+        #expect(isWarned == (overflow == "reject-publish-dlx"))
+    }
+
     @Test("the limits of an operator policy that no quorum queue can have are carried over too")
     func operatorPolicy() throws {
         var limits = policy("limits", ".*", ["ha-mode": "all", "max-length": 9])

@@ -64,6 +64,32 @@ struct SendingBackTests {
         }
     }
 
+    @Test(
+        "a conversion takes a message whose exchange also feeds the temporary queue, but not if it feeds a third queue",
+        arguments: [false, true])
+    func boundTemporaryQueue(isShared: Bool) async throws {
+        try await withConnectedBroker { broker in
+            let billing = QueueID(vhost: "/", name: "billing")
+            let temporary = ConversionNames(billing).temporary.name
+            try await broker.declareShop()
+            try await broker.publish(to: "shop", key: "order.paid")
+            let message = try #require(try await broker.rejectAll("billing").first)
+            try await broker.channel.call(ExchangeDeclare(exchange: temporary, type: "fanout"))
+            try await broker.declare(temporary)
+            try await broker.bind(temporary, to: temporary, "")
+            try await broker.bind(temporary, to: "shop", "order.*")
+            try await broker.declare("audit")
+            if isShared { try await broker.bind("audit", to: "shop", "#") }
+            var order = MoveOrder(from: billing, to: .exchange(temporary))
+            order.conversionLeg = .out
+            var router = MoveRouter(try await MovePlan.read(order, at: broker.endpoint))
+            switch router.decide(message) {
+            case .goes(let placement): #expect(!isShared && placement.exchange == temporary)
+            case .stays(let reason): #expect(isShared && reason == .readdressing)
+            }
+        }
+    }
+
     @Test("a purged message comes back from its file with a key that is not UTF-8")
     func restored() async throws {
         try await withConnectedBroker { broker in

@@ -4,6 +4,7 @@ import WarrenManagementModel
 struct SilentEndpoint: Inspecting {
     var broker: EndpointCapabilities?
     var listing: (@Sendable (QueuePageRequest) -> QueueInfo)?
+    var exchangeListing: (@Sendable (ListRequest) -> Page<ExchangeInfo>)?
 
     let address = "http://mq.example:15672"
     private var silence: EndpointError { .unreachable(address, reason: "connection refused") }
@@ -19,7 +20,10 @@ struct SilentEndpoint: Inspecting {
         return Page(whole: [listing(request)])
     }
     func queue(vhost: String, name: String) throws(EndpointError) -> QueueInfo { throw silence }
-    func exchanges(_ request: ListRequest) throws(EndpointError) -> Page<ExchangeInfo> { throw silence }
+    func exchanges(_ request: ListRequest) throws(EndpointError) -> Page<ExchangeInfo> {
+        guard let exchangeListing else { throw silence }
+        return exchangeListing(request)
+    }
     func bindings(_ scope: BindingScope) throws(EndpointError) -> [BindingInfo] { throw silence }
     func connections(_ request: ListRequest) throws(EndpointError) -> Page<ConnectionInfo> { throw silence }
     func channels(_ request: ListRequest) throws(EndpointError) -> Page<ChannelInfo> { throw silence }

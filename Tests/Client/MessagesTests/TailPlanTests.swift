@@ -1,3 +1,4 @@
+import Synchronization
 import Testing
 import WarrenManagementModel
 
@@ -96,5 +97,23 @@ struct TailPlanTests {
                 #expect(isExact, "\(one) and \(other) give \(shared)")
             }
         }
+    }
+
+    @Test("the search for the exchange ends at the first empty page, even if the broker counts more exchanges")
+    func emptyPageEndsSearch() async {
+        let askedPages = Mutex<[Int]>([])
+        var endpoint = SilentEndpoint()
+        endpoint.exchangeListing = { request in
+            askedPages.withLock { $0.append(request.page) }
+            let items = request.page == 1 ? [ExchangeInfo(vhost: "/", name: "orders.eu")] : []
+            return Page(
+                items: items, page: request.page, pageSize: request.pageSize, filteredCount: 5_000, totalCount: 5_000)
+        }
+        let order = TailOrder(exchange: ObjectID(vhost: "/", name: "orders"), key: "", takesUnroutable: false)
+        await #expect(throws: EndpointError.notFound("exchange 'orders' in vhost '/'")) {
+            try await TailPlan.read(order, at: endpoint)
+        }
+        let pages = askedPages.withLock { $0 }
+        #expect(pages == [1, 2])
     }
 }

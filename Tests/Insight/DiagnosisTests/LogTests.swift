@@ -17,6 +17,31 @@ import WarrenManagementModel
         #expect(watch.alarms.isEmpty && watch.diagnosis.log.ended.map(\.end) == [290])
     }
 
+    @Test("the evidence tells a queue without consumers from one with inactive consumers", arguments: [false, true])
+    func evidenceOfNoConsumer(hasInactiveConsumer: Bool) throws {
+        let watch = try Watch(minutes: 12) { scene in
+            scene.queue("orders", ready: scene.time * 2)
+            if hasInactiveConsumer { scene.consumer("worker", of: "orders", more: ["active": false]) }
+        }
+        let problem = try #require(watch.diagnosis.log.open.first { $0.kind == .noConsumer })
+        let expected =
+            hasInactiveConsumer ? "It has 1 consumer, which the broker lists as waiting." : "It has had no consumer"
+        #expect(problem.cause.evidence.first?.hasPrefix(expected) == true, "\(problem.cause.evidence)")
+    }
+
+    @Test(
+        "the traffic of a stream is unknown only while a client uses the stream protocol",
+        arguments: ["stream", "AMQP 0-9-1"])
+    func uncountedStreamTraffic(clientProtocol: String) throws {
+        let watch = try Watch(minutes: 1) { scene in
+            scene.queue("log", ["x-queue-type": "stream"])
+            scene.connection("client", more: ["protocol": .string(clientProtocol)])
+        }
+        let traffic = watch.diagnosis.log.uncounted[QueueID(vhost: "/", name: "log")]
+        let unknown = UncountedTraffic(incoming: .unknown, outgoing: .unknown)
+        #expect(traffic == (clientProtocol == "stream" ? unknown : nil))
+    }
+
     @Test("a queue that was down and has disappeared is told apart from one that is back")
     func lostQueue() throws {
         var watch = try Watch(minutes: 1) { scene in

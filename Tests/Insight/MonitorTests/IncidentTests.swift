@@ -101,6 +101,19 @@ func noFalseAlarm() {
     }
 }
 
+@Test("a node that one peer misses is not blamed while the next answer of a peer that has just found it is awaited")
+func awaitedPeer() {
+    let missing = NodeSignal.Answer.members(["a": .up, "b": .silent, "c": .up])
+    let found: Answers = [("c", 5_000, .members(["a": .up, "b": .up, "c": .up]))]
+    let misses: Answers = [("a", 5_600, missing), ("a", 6_500, missing)]
+    let lateMiss: Answers = [("a", 7_500, missing)]
+    // Without heartbeats of its own, the node is judged only by what its peers say.
+    func state(after answers: Answers) -> NodeState? { observer(after: answers, isBalanced: true).cluster["b"]?.state }
+    #expect(state(after: misses) == .silent)
+    #expect(state(after: found + misses) == .running)
+    #expect(state(after: found + misses + lateMiss) == .silent)
+}
+
 @Test("behind a load balancer a member that is missed three times is silent, and the console says what it cannot know")
 func loadBalancer() {
     var observer = observer(isBalanced: true)

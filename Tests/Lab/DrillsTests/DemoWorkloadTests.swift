@@ -164,7 +164,7 @@ struct DemoWorkloadTests {
         var endpoint = broker.endpoint
         endpoint.onPurge = { _, queue in workload.purged(queue) }
         try await endpoint.declareQueue(vhost: "/", name: "mail", settings: QueueSettings())
-        _ = workload.ledger.write("mail") { audit in
+        _ = workload.ledger.updateAudit(of: "mail") { audit in
             let number = audit.published(by: 0)
             audit.settled(number, by: 0, isConfirmed: true, at: 0)
         }

@@ -23,6 +23,14 @@ import WarrenManagementModel
         #expect(overview.listeners.count == 3)
     }
 
+    @Test("the fault of a link names exactly two nodes")
+    func endsOfLink() throws {
+        #expect(try decode(Fault.self, #"{"link": ["a", "b"], "fault": "cut"}"#) == .link("a", "b", .cut))
+        for ends in [#"["a", "b", "c"]"#, #"["a"]"#, "[]"] {
+            #expect(throws: DecodingError.self) { try decode(Fault.self, #"{"link": \#(ends), "fault": "cut"}"#) }
+        }
+    }
+
     @Test("a change of a queue does not reach its copies, and equal fields make equal queues")
     func queueIsValue() throws {
         let text = #"{"vhost": "/", "name": "q", "messages": 1, "message_stats": {"publish": 2}}"#

@@ -19,6 +19,14 @@ struct RouteTests {
         #expect(route.isExact && route.queues.sorted() == queues)
     }
 
+    @Test("the trace of a message shows every binding of a fanout exchange, also two to the same queue")
+    func fanoutTrace() {
+        let given = Given().queue("all").exchange("xcopy", "fanout", ["one": "all", "two": "all"])
+        let trace = given.topology.trace(from: "xcopy", key: "any", headers: [:])
+        #expect(trace.route.queues == ["all"])
+        #expect(trace.steps == Set(given.bindings.map(Route.Step.binding)))
+    }
+
     @Test("a route that depends on headers or on a plugin is not exact")
     func uncertain() {
         let tagged = shop.topology.route(from: "xshop", keys: keys("tag.a"))

@@ -3,9 +3,10 @@ import WarrenAMQP
 import WarrenAMQPClient
 import WarrenAMQPServer
 import WarrenEngine
-import WarrenLocalCluster
 import WarrenManagementModel
 import WarrenTestSupport
+
+@testable import WarrenLocalCluster
 
 extension OneAtATime {
     @Suite("Endpoints of a cluster", .timeLimit(.minutes(10)), .serialized)
@@ -268,6 +269,28 @@ extension OneAtATime {
                     try await cluster.endpoint.timeline(seconds: 30).events
                         .contains { $0.kind == .leaderLost && $0.queue == "wide" } ? true : nil
                 }
+            }
+        }
+
+        @Test("an isolated follower that gives up on its leader puts no loss on the timeline")
+        func isolatedFollower() async throws {
+            try await withCluster { cluster in
+                let id = QueueID(vhost: "/", name: "wide")
+                try await cluster.endpoint.watch([id])
+                try await cluster.fill("wide", with: 1, on: 2, type: "quorum")
+                let leader = try await eventually("a leader") {
+                    try await cluster.endpoint.queue(vhost: id.vhost, name: id.name).leader
+                }
+                let follower = try #require(cluster.nodes.first { $0.name != leader })
+                func knowsLeader() async -> Bool? {
+                    await follower.ask { node, reply in reply(node.timelineQueue(id)?.leader != nil) }
+                }
+                try await eventually("that the follower knows its leader") { await knowsLeader() == true ? true : nil }
+                try await cluster.inject(.node(follower.name, .isolate))
+                try await eventually("that the follower gives up") { await knowsLeader() == false ? true : nil }
+                let timeline = try await cluster.endpoint.timeline(seconds: 30)
+                #expect(timeline.queues.map(\.leader) == [leader])
+                #expect(!timeline.events.contains { $0.kind == .leaderLost && $0.queue == "wide" })
             }
         }
 

@@ -36,6 +36,22 @@ func refusedFormComesBack() throws {
     #expect(state.lines.contains { $0.contains("The broker refused") } && state.lines.contains { $0.contains(" end ") })
 }
 
+@Test("a new user needs a name that the API can address and that is not taken")
+func nameOfNewUser() {
+    func problem(with name: String) -> String? {
+        do throws(Form.Problem) {
+            try Form.check(newName: name, field: .name, of: "user", taken: ["ann"])
+            return nil
+        } catch {
+            return error.text
+        }
+    }
+    #expect(problem(with: "") == "a user needs a name")
+    #expect(problem(with: "..") == "the management API cannot address this name")
+    #expect(problem(with: "ann") == "this user already exists; select it to edit it")
+    #expect(problem(with: "bob") == nil)
+}
+
 @Test("a late refusal does not take the screen; the form has the text when it is opened again")
 func lateRefusal() throws {
     var (state, mutation) = try declared("x-max-length=5")

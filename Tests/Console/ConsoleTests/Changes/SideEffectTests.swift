@@ -138,6 +138,23 @@ struct SideEffectTests {
             ])
     }
 
+    @Test("unknown consumers put a queue at risk only if it is auto-delete", arguments: [false, true])
+    func unlistedConsumers(isAutoDelete: Bool) async throws {
+        let broker = Broker(queueList: [queue("jobs") { $0.autoDelete = isAutoDelete }], consumerList: nil)
+        let said = try await broker.predicts(.closeConnection("client"))
+        #expect(said.contains("May delete auto-delete queues") == isAutoDelete)
+    }
+
+    @Test("the consumer of an exclusive queue shows who owns it", arguments: ["client", "other"])
+    func ownerByConsumer(connection: String) async throws {
+        var consumer = ConsumerInfo(consumerTag: "tag")
+        consumer.queue = id("replies")
+        consumer.channelDetails = ChannelDetails(connectionName: connection)
+        let broker = Broker(queueList: [queue("replies") { $0.exclusive = true }], consumerList: [consumer])
+        let said = try await broker.predicts(.closeConnection("client"))
+        #expect(said == (connection == "client" ? "Also deletes 1 exclusive queue with 20 messages: replies." : ""))
+    }
+
     @Test("a long chain of auto-delete exchanges goes with its last queue, and the undo brings it back")
     func chain() async throws {
         let names = (0..<12).map { "x\($0)" }

@@ -216,6 +216,19 @@ func faultMenu() throws {
     #expect(state.press([.tab, .enter]) == [.perform(.inject(.node("warren2", .crash)))])
 }
 
+@Test("f opens no menu while no node is known, and says so")
+func faultWithoutNodes() throws {
+    var state = try FailoverFixture.console(now: 9_500) { monitor in
+        monitor.clusterLog = ClusterLog()
+        monitor.nodes.value = nil
+        monitor.faults.value = nil
+        monitor.timeline.value = nil
+    }
+    _ = state.press(["f"])
+    #expect(state.dialog == nil)
+    #expect(state.status?.text == "fault: no node is known yet")
+}
+
 @Test(
     "whoever slows or cuts a link is told what clients will notice",
     arguments: [

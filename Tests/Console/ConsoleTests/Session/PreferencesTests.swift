@@ -36,6 +36,14 @@ import WarrenTestSupport
 
     private func heads(_ state: ConsoleState) -> [Substring] { Array(state.lines[3].split(separator: " ").prefix(3)) }
 
+    @Test("a first start finds no file, and does not complain of that")
+    func noFileYet() throws {
+        #expect(try file.load() == Preferences())
+        var state = try Fixture.console()
+        _ = state.restore(from: file)
+        #expect(state.status == nil)
+    }
+
     @Test("the user hides and moves columns, the names stay, and r brings the standard back")
     func choosingColumns() throws {
         var state = try console(["C", " ", "j", " ", "j", .right, .enter])

@@ -1,7 +1,6 @@
 import Foundation
 import Testing
 import WarrenConsoleKit
-import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenPanelKit
@@ -10,6 +9,7 @@ import WarrenTerminal
 
 @testable import WarrenChanges
 @testable import WarrenConsoleApp
+@testable import WarrenDiagnosis
 @testable import WarrenRecording
 @testable import WarrenReports
 
@@ -131,6 +131,27 @@ private func watched() throws -> ConsoleState {
         for part in ["| 00:01:15.0 |", "ended: memory alarm", "| Messages ready |", "Not counted: no probe ran."] {
             #expect(report.contains(part), "\(report)")
         }
+    }
+
+    @Test("the report says if the oldest events had to make room for new ones", arguments: [false, true])
+    func reportOfDroppedEvents(isOverfull: Bool) throws {
+        let electionsPerStep = isOverfull ? ClusterLog.maxEvents / 2 : 1
+        var state = try Fixture.console()
+        for step in 1...3 {
+            var timeline = ClusterTimeline(now: Double(step) * 5_000, wallClock: 0)
+            timeline.events = (0..<electionsPerStep).map { number in
+                ClusterTimeline.Event(at: timeline.now - Double(number), kind: .leaderElected, node: "b", queue: "q")
+            }
+            var monitor = state.monitor
+            monitor.time += .seconds(5)
+            monitor.overview.sampledAt = monitor.time
+            monitor.clusterLog.merge(timeline)
+            _ = state.update(.monitor(monitor), at: monitor.time)
+        }
+        var recorder = Recorder(writer: try RecordingWriter(path: path))
+        try recorder.save(&state, isLast: true)
+        let report = try Recording(path: path).report(utcOffset: .zero)
+        #expect(report.contains("Durations of the oldest failures") == isOverfull)
     }
 
     @Test("the report begins with a summary, dates nothing before the first look, and names the time without an answer")
