@@ -6,7 +6,10 @@ package enum LoginPrompt {
     package static var isAvailable: Bool { isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1 }
 
     /// The settings of the terminal before the echo was switched off, for the signal handler.
-    private nonisolated(unsafe) static var originalSettings = termios()
+    ///
+    /// They are on the heap because Swift 6.3 reserves only 57 bytes for a global that is initialised with `termios()`.
+    /// `tcgetattr` writes 60, and would overwrite the next global.
+    private nonisolated(unsafe) static let originalSettings = UnsafeMutablePointer<termios>.allocate(capacity: 1)
 
     /// Asks for the password, and first for the user unless `user` names one. Returns nil for ctrl-d, and if the echo
     /// cannot be switched off.
@@ -46,18 +49,18 @@ package enum LoginPrompt {
     }
 
     private static func withoutEcho(_ read: () -> String?) -> String? {
-        guard tcgetattr(STDIN_FILENO, &originalSettings) == 0 else { return nil }
+        guard tcgetattr(STDIN_FILENO, originalSettings) == 0 else { return nil }
         // A signal that ends the program must not leave the shell without echo.
         let previousHandlers = [SIGINT, SIGTERM, SIGHUP, SIGQUIT].map { number in
             let handler = signal(number) { number in
-                tcsetattr(STDIN_FILENO, TCSAFLUSH, &LoginPrompt.originalSettings)
+                tcsetattr(STDIN_FILENO, TCSAFLUSH, LoginPrompt.originalSettings)
                 signal(number, SIG_DFL)
                 raise(number)
             }
             return (number, handler)
         }
         defer {
-            tcsetattr(STDIN_FILENO, TCSANOW, &originalSettings)
+            tcsetattr(STDIN_FILENO, TCSANOW, originalSettings)
             for (number, handler) in previousHandlers { signal(number, handler) }
         }
         var silentSettings = settingsWithoutEcho
@@ -66,7 +69,7 @@ package enum LoginPrompt {
     }
 
     private static var settingsWithoutEcho: termios {
-        var silentSettings = originalSettings
+        var silentSettings = originalSettings.pointee
         // Echo only the line break that ends the password.
         silentSettings.c_lflag = silentSettings.c_lflag & ~tcflag_t(ECHO) | tcflag_t(ECHONL)
         // Disable ctrl-z, because after `fg` the shell would have switched the echo on again.
