@@ -3,9 +3,9 @@ import WarrenManagementModel
 
 /// An estimate of what is using the memory or disk space of a node that is running short, and of how to free it.
 ///
-/// The broker reports neither the disk use of a queue nor the memory of a connection. So sizes are estimated from
-/// figures that are polled anyway, and the largest holder is named if it accounts for enough of the "bytes to be
-/// explained". Those are the growth in use, but at least `minBytes` and, for memory, `minMemoryShare` of the total.
+/// The broker reports neither the disk use of a queue nor the memory of a connection, so sizes are estimated from
+/// figures that are polled anyway. The bytes under investigation are the growth in use, but at least `minBytes` and,
+/// for memory, `minMemoryShare` of the total. The largest holder is named if it accounts for enough of them.
 struct ByteUse: Sendable {
     enum Resource: Sendable { case memory, disk }
 
@@ -21,16 +21,18 @@ struct ByteUse: Sendable {
 
     private typealias Candidate = (holder: Holder, bytes: Double)
 
-    /// A holder is named if it has at least this share of the bytes to be explained. The share is low because the
-    /// estimates are rough.
+    /// A holder is named as the cause if it has at least this share of the bytes that the estimate tries to account for
+    /// (usually the growth in use). The share is low because the estimates are rough.
     private static let minShare = 1.0 / 3
-    /// Even if no growth was seen, at least this many bytes are to be explained.
+    /// The minimum number of bytes that the estimate tries to account for, even if the use was not seen to grow.
     private static let minBytes = 60_000_000.0
-    /// At least this share of a node's memory is to be explained. The runtime uses much of the rest.
+    /// The minimum share of a node's used memory that the estimate tries to account for. The runtime uses much of the
+    /// rest.
     private static let minMemoryShare = 0.3
-    /// A purge does not help if all queues together have less than this share of the bytes to be explained.
+    /// A purge does not help if all queues together hold less than this share of the bytes to account for.
     private static let negligibleShare = 0.1
-    /// The write-ahead log also has a copy of what the queues hold. It is to blame if it is this many times as large.
+    /// The write-ahead log also contains a copy of what the queues hold. The queues are not blamed if the log is at
+    /// least this many times as large as they are.
     private static let logMargin = 3.0
 
     let resource: Resource
@@ -67,7 +69,8 @@ struct ByteUse: Sendable {
         holder = culprit?.holder
         heldBytes = culprit?.bytes ?? 0
         let knowsAllQueues = Self.knowsAllQueues(facts)
-        queueBytes = knowsAllQueues && bytesInQueues < Self.negligibleShare * bytesToExplain ? bytesInQueues : nil
+        let areQueuesNegligible = bytesInQueues < Self.negligibleShare * bytesToExplain
+        queueBytes = knowsAllQueues && areQueuesNegligible ? bytesInQueues : nil
         hasQuorumQueues = queuesOnNode.contains { $0.record.type == .quorum }
         limitRemedy = Self.limitRemedy(for: resource, facts)
     }
@@ -122,19 +125,20 @@ struct ByteUse: Sendable {
         }
     }
 
+    /// The consumers with automatic acks that read too slowly, each with the bytes that wait for it in the node.
     private static func slowReaders(on node: String, _ sizes: [ExactName: Double], _ facts: Facts) -> [Candidate] {
         facts.queues.flatMap { queue in
             (queue.record.consumers ?? []).filter { $0.ackRequired == false }.compactMap { consumer -> Candidate? in
                 guard let client = facts.client(of: consumer.channelDetails, in: queue.id.vhost),
-                    let connection = facts.observed.connections[client.connection]?.info, connection.node == node,
-                    connection.sendPending ?? 0 > 0,
-                    let deliveryCount = consumer.channelDetails?.name.flatMap({
-                        facts.observed.channels[$0]?.history.last?.delivered
-                    })
+                    let connection = facts.observed.connections[client.connection]?.info, connection.node == node
                 else { return nil }
-                let unsentBytes =
-                    Double(deliveryCount) * sizes[queue.id.vhost.exact, default: 0]
-                    - Double(connection.sent?.value ?? 0)
+                let isSocketFull = (connection.sendPending ?? 0) > 0
+                guard isSocketFull, let channelName = consumer.channelDetails?.name,
+                    let deliveryCount = facts.observed.channels[channelName]?.history.last?.delivered
+                else { return nil }
+                // Whatever has been delivered but not yet sent over the socket is still in the node's memory.
+                let deliveredBytes = Double(deliveryCount) * sizes[queue.id.vhost.exact, default: 0]
+                let unsentBytes = deliveredBytes - Double(connection.sent?.value ?? 0)
                 return (.slowReader(client, queue: queue.id), unsentBytes)
             }
         }
@@ -207,7 +211,7 @@ struct ByteUse: Sendable {
             : Remedy("Add disk space, or lower the limit\(how) if there is enough. That loses nothing.")
     }
 
-    /// The remedies that lose no messages come first.
+    /// The suggested fixes, starting with those that lose no messages.
     var remedies: [Remedy] {
         let purge = queueBytes.map { Remedy("Queues hold only \(Figures.wholeBytes($0)), so purging will not help.") }
         return [limitRemedy] + ownRemedies + [purge].compactMap { $0 }
@@ -279,7 +283,8 @@ extension Facts {
         return ids.sorted().compactMap(queue)
     }
 
-    /// An estimate of the bytes of one message, by virtual host: the mean of all that its clients have published.
+    /// The estimated mean message size in bytes for each virtual host: the bytes received from its clients, divided by
+    /// the number of messages that they have published.
     fileprivate var meanMessageSizes: [ExactName: Double] {
         var receivedBytes: [ExactName: Double] = [:]
         for connection in observed.connections.values.map(\.info) {

@@ -1,7 +1,8 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// A quorum queue keeps dead letters that no target confirms (RabbitMQ, "Quorum Queues": at-least-once dead-lettering).
+/// Dead letters are stuck in a quorum queue because no target queue confirms them (RabbitMQ, "Quorum Queues":
+/// at-least-once dead-lettering).
 struct DeadLettersKeptBack: ProblemRule {
     static let kind = Problem.Kind.deadLettersKeptBack
     static let layer = Layer.cause

@@ -1,7 +1,8 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// Messages fail, wait and fail again without end, in a retry queue or by a quorum queue's delayed retry.
+/// Messages fail and are retried without end. Between attempts they wait in a retry queue, or in the quorum queue
+/// itself if it uses delayed retry.
 struct EndlessRetries: ProblemRule {
     static let kind = Problem.Kind.endlessRetries
     static let layer = Layer.cause

@@ -14,7 +14,8 @@ struct ForwardingRefused: ProblemRule {
     let forwarder: Forwarder
     /// The other queues that the forwarder's messages may reach.
     let siblings: [String]
-    /// The delivery limit at which the source drops a refused message; nil if it keeps it.
+    /// The delivery limit at which the forwarder's source queue drops a refused message; nil if the message is never
+    /// dropped.
     let deliveryLimit: Int?
 
     static func find(in facts: Facts) -> [Detection] {
@@ -36,12 +37,15 @@ struct ForwardingRefused: ProblemRule {
         }
     }
 
+    /// Whether the forwarder publishes to this full queue, and there is a sign that its messages are being refused.
     private static func isRefused(_ forwarder: Forwarder, by queue: QueueFacts) -> Bool {
         let facts = queue.facts
         guard facts.targets(of: forwarder)?.contains(queue.id) == true else { return false }
+        // If the source queue is unknown, the only sign is that messages published to the full queue are not stored.
         guard let source = facts.source(of: forwarder) else { return queue.unreadRate != nil }
         // No counter includes the messages of a local shovel, so take a backlog in its source as the sign instead.
         if forwarder.destinationProtocol == "local" { return source.latest.total > 0 }
+        // The forwarder requeues each refused message, so the source queue counts redeliveries.
         return source.history.map(\.redelivered).change(over: facts.patience) > 0
     }
 

@@ -19,7 +19,8 @@ struct MessagesExpire: ProblemRule {
         facts.queues.compactMap { queue in
             let expiry = queue.disappearingSymptom?.unread.flatMap { $0.isExpiry ? $0 : nil }
             let fate = queue.deadLetterFate
-            // A delay queue without a route will lose all that it holds.
+            // If a delay queue's dead letters cannot be routed, its messages will be lost when they expire. Report that
+            // before the first one does.
             let willLose = queue.role == .delay && fate.isBroken && queue.latest.ready > 0 && queue.reachedLimit == nil
             guard expiry != nil || willLose else { return nil }
             let cause = Self(

@@ -38,23 +38,25 @@ struct MissedHeartbeats: ProblemRule {
         let mostHeld = history.values(from: standstill.seconds).map(\.unacked).max() ?? 0
         let redeliveries = standstill.redeliveries(in: queue)
         guard mostHeld > 0, redeliveries > 0 else { return nil }
-        // Each attempt must have been long enough to miss the heartbeats, and its connection must not have outlived it.
+        // Missed heartbeats are plausible only if each attempt at the job lasted as long as the heartbeat timeout. Each
+        // reconnection redelivers all held messages, which gives the number of attempts.
         let heartbeatTimeout = Self.toleratedHeartbeats * Seconds(heartbeat)
         let reconnections = max(1, redeliveries / mostHeld)
         let longestHold = Self.longestHold(in: queue, within: standstill.seconds)
-        let isLongEnough =
-            standstill.seconds / Double(reconnections) >= heartbeatTimeout
-            && longestHold + queue.facts.comparableTime >= heartbeatTimeout
+        let meanAttemptTime = standstill.seconds / Double(reconnections)
+        let mayHaveHeldUntilTimeout = longestHold + queue.facts.comparableTime >= heartbeatTimeout
+        let isLongEnough = meanAttemptTime >= heartbeatTimeout && mayHaveHeldUntilTimeout
         // If a client has held a message for longer than a silent connection can last, it must have sent heartbeats, so
         // it disconnects for another reason.
         let longestAttempt = Self.longestAttempt(in: queue, within: standstill.seconds)
         guard longestAttempt <= Self.maxSilentHeartbeats * Seconds(heartbeat) + queue.facts.comparableTime else {
             return nil
         }
+        // The broker would have closed the connection, so no current consumer can be older than the standstill.
         let hasReconnected = !queue.hasConsumers || queue.consumedFor < standstill.seconds
         let showsProblem = isLongEnough && hasReconnected
-        // Keep a problem open that is already reported, because the broker's lists often miss connections that last
-        // only seconds.
+        // A problem that is already reported stays open without these signs, because polling often misses connections
+        // that last only seconds.
         guard showsProblem || queue.facts.isOpen(Self.kind, queue.object) else { return nil }
         self.heartbeat = Seconds(heartbeat)
         attempts = reconnections + 1
@@ -77,7 +79,7 @@ struct MissedHeartbeats: ProblemRule {
         // Each row is one attempt: a time with unacked messages and an unchanged redelivery count.
         let idle = -1
         let attemptRows = history.map { $0.unacked > 0 ? $0.redelivered : idle }.rows.filter {
-            $0.value >= 0 && $0.until > history.end - seconds
+            $0.value > idle && $0.until > history.end - seconds
         }
         return attemptRows.map { $0.until - $0.time }.max() ?? 0
     }

@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenManagementModel
 import WarrenTopology
 
-/// A queue stands still because nothing reads it.
+/// Messages wait in a queue because it has no active consumer.
 struct NoConsumer: ProblemRule {
     static let kind = Problem.Kind.noConsumer
     static let layer = Layer.cause
@@ -14,13 +14,14 @@ struct NoConsumer: ProblemRule {
     let growthPerSecond: Double
     let secondsAlone: Seconds
     let wasConsumed: Bool
-    /// Whether it dead-letters and has no TTL, as a delay queue for messages with their own expiration does.
+    /// Whether the queue looks like a delay queue for messages with per-message TTLs: it never had a consumer, and has
+    /// a dead-letter exchange but no TTL of its own.
     let mayBeDelayQueue: Bool
     /// Why the queue no longer dead-letters. Set only if it never had a consumer, and so was probably a delay queue.
     let displacement: DeadLetterFate?
     /// The number of consumers, all of which are inactive; 0 if the queue has no consumers.
     let inactiveConsumers: Int
-    /// Whether it gets the results of tasks, which only the caller would read.
+    /// Whether the queue holds Celery task results, which only the task's caller would read.
     let holdsResults: Bool
     let hasLimit: Bool
     let forecast: Forecast?
@@ -32,6 +33,8 @@ struct NoConsumer: ProblemRule {
             let secondsAlone =
                 queue.hasConsumers ? standstill.seconds : min(standstill.seconds, queue.withoutConsumersFor)
             let isGrowing = queue.ready.growth(over: min(secondsAlone, facts.periods.trend)) != nil
+            // Only one policy applies to a queue. If another policy outranks the one with the dead-letter exchange, a
+            // delay queue stops passing its messages on.
             let isDisplaced =
                 !queue.wasConsumed && queue.rules.deadLetterExchange == nil && queue.deadLetterFate.isBroken
             return Self(

@@ -10,7 +10,8 @@ struct RedeliveryLoop: ProblemRule {
         .workRepeats, .stuckConsumer, .noConsumer, .deadLettersLost, .connectionChurn,
     ])
 
-    /// Below this many redeliveries per second, each attempt lasts so long that a timeout may be what ends it.
+    /// A loop with fewer redeliveries per second than this is slow: each attempt lasts so long that a timeout may be
+    /// what ends it.
     private static let slowRate = 0.1
 
     /// Whether this is certainly a loop. If false, the redeliveries may also be of many messages that each fail once.

@@ -11,9 +11,9 @@ struct SlowConsumers: ProblemRule {
     private static let maxSuggestedConsumers = 1e6
 
     let ready: Int
-    /// See ``QueueFacts/growth``.
+    /// The change in the number of ready messages per second, averaged over the last minute.
     let recentGrowth: Double
-    /// The time over which the other rates are averaged.
+    /// The time over which `growthPerSecond` and `outPerSecond` are averaged.
     let period: Seconds
     let growthPerSecond: Double
     /// The rate at which consumers take messages; nil if the broker does not count deliveries.
@@ -84,7 +84,8 @@ struct SlowConsumers: ProblemRule {
             return [Remedy("Add consumers, or make them faster.")]
         }
         let consumersToKeepUp = Double(consumers) * (consumeRate + size) / consumeRate
-        // Round up to more than that, so that the backlog also shrinks.
+        // Suggest the next whole number above `consumersToKeepUp`, so that the backlog shrinks instead of staying
+        // level.
         let minCount = min(Self.maxSuggestedConsumers, consumersToKeepUp).rounded(.down) + 1
         return [
             Remedy(

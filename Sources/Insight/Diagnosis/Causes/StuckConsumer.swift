@@ -13,7 +13,7 @@ struct StuckConsumer: ProblemRule {
     /// The evidence describes at most this many consumers.
     private static let maxListedHolders = 6
 
-    /// The stalled consumers, in the order of ``WorkWaits/holders``.
+    /// The stalled consumers. AMQP 0-9-1 consumers come first, starting with the one that has been stalled longest.
     let holders: [Holder]
     let consumers: Int
     let ready: Int
@@ -32,6 +32,8 @@ struct StuckConsumer: ProblemRule {
             else { return nil }
             let firstHolder = holders[0]
             let isFirstJob = holders.allSatisfy { $0.held == 1 } && queue.latest.settled == 0
+            // Chart the acks of the stalled consumer's channel if its history covers the stall, or else those of the
+            // queue.
             let acks = firstHolder.consumer?.channel?.map(\.settled).longer(than: longestStall) ?? queue.settled
             return Self(
                 holders: holders, consumers: max(queue.consumers.count, holders.count), ready: queue.latest.ready,

@@ -2,8 +2,8 @@ import WarrenBasics
 import WarrenManagementModel
 import WarrenTopology
 
-/// Messages leave a queue without being acknowledged. This is only a warning, because it does not prove a loss until a
-/// cause identifies the mechanism. At least one of `unread` and `rejected` is set.
+/// Messages leave a queue without being acknowledged. This is at most a warning, because they may not be lost. A more
+/// specific rule, such as ``MessagesExpire``, reports a proven loss. At least one of `unread` and `rejected` is set.
 struct MessagesDisappear: ProblemRule {
     static let kind = Problem.Kind.messagesDisappear
     static let layer = Layer.symptom(.disappearing)
@@ -48,8 +48,8 @@ struct MessagesDisappear: ProblemRule {
 
 /// Messages leave a queue that is not full without ever being delivered.
 struct UnreadMessages: Sendable {
-    /// If messages expire by the queue's TTL, the backlog should be everything published within one TTL. A backlog of
-    /// this share of that is enough, to allow for priorities and sampling jitter.
+    /// The minimum backlog that indicates expiry, as a share of the messages published within one TTL. In theory the
+    /// backlog holds all of them, but priorities and sampling jitter can make it smaller.
     private static let minBacklogShare = 0.5
 
     let perSecond: Double
@@ -66,15 +66,18 @@ struct UnreadMessages: Sendable {
         // gone to a consumer that connected too briefly to be counted.
         let hasBacklog = queue.history.values(from: facts.periods.recent).allSatisfy { $0.ready > 0 }
         let isUnattended = ttl != nil && !queue.hasConsumers
+        // No backlog is needed if messages expire at once (a TTL of 0), or if there is a TTL and no consumer.
         guard ttl == 0 || hasBacklog || isUnattended, let (rate, period) = queue.unread else { return nil }
-        isExpiry = isLosingDelayQueue || ttl.map { Self.isOldEnough(queue, for: $0, over: period) } == true
-        // The broker's samples do not show whether an uncounted consumer took the messages. So unless expiry explains
-        // the loss, the whole period must be covered by Warren's own readings.
+        let backlogMatchesTTL = ttl.map { Self.isOldEnough(queue, for: $0, over: period) } ?? false
+        isExpiry = isLosingDelayQueue || backlogMatchesTTL
+        // The history that the broker kept before Warren started does not show whether a consumer that the statistics
+        // omit took the messages. So unless expiry explains the loss, Warren must have watched the whole period itself.
         guard isExpiry || period <= facts.observedFor else { return nil }
         perSecond = rate
         seconds = queue.history.map(\.unread).risingFor(atRate: rate, minGap: facts.lag)
     }
 
+    /// Whether the backlog is large enough for its oldest messages to have reached the TTL.
     private static func isOldEnough(_ queue: QueueFacts, for ttl: Seconds, over period: Seconds) -> Bool {
         // The samples cannot show a backlog that lasts for less than the time between two of them.
         guard ttl > queue.facts.lag else { return true }
@@ -100,7 +103,8 @@ struct RejectedMessages: Sendable {
     let fate: DeadLetterFate
     /// The delivery limit that the messages have reached; nil if consumers reject them outright.
     let deliveryLimit: Int?
-    /// The framework that rejects each failed message, and keeps a copy of some.
+    /// The name of the task framework whose workers reject failed messages after publishing a copy for a retry; nil if
+    /// none was recognized.
     let framework: String?
     let isDeliberate: Bool
 
@@ -137,9 +141,10 @@ struct RejectedMessages: Sendable {
         return redeliveryRate >= rateIfAllReachedLimit / 2 ? limit : nil
     }
 
-    /// The share of rejected messages of which a framework has kept no copy. A polling worker publishes a copy to its
-    /// retry exchange or error queue before it rejects the original. The queues of a virtual host share that exchange
-    /// and those error queues, so the result is for all polled queues together.
+    /// Returns the share of rejected messages for which a task framework has kept no copy, and the framework's name;
+    /// nil if the queue is not polled by a known framework. A worker publishes a copy to its retry exchange or error
+    /// queue before it rejects the original. These are shared within a virtual host, so the result covers all its
+    /// polled queues together.
     private static func copies(of queue: QueueFacts) -> (missingShare: Double, framework: String)? {
         guard queue.isPolled else { return nil }
         let facts = queue.facts
@@ -152,6 +157,7 @@ struct RejectedMessages: Sendable {
             func missingShare(counting count: (Timeline<Int>) -> Int) -> Double {
                 let rejectedCount = polledQueues.reduce(0) { $0 + count($1.history.map(\.discarded)) }
                 let missingCount = copies.reduce(rejectedCount) { $0 - count($1) }
+                // The counters are sampled at different moments, so the latest deliveries may be missing from some.
                 let jitter = polledQueues.reduce(0) { $0 + $1.delivered.change(over: facts.comparableTime) }
                 return missingCount > jitter && rejectedCount > 0 ? Double(missingCount) / Double(rejectedCount) : 0
             }
@@ -164,24 +170,31 @@ struct RejectedMessages: Sendable {
         return nil
     }
 
-    /// Why rejected messages are lost; nil if they are kept. If the bindings are inconclusive, the target queues'
-    /// counts decide.
+    /// Why rejected messages are lost; nil if they reach a dead-letter queue.
     private static func fate(in queue: QueueFacts) -> DeadLetterFate? {
-        guard !queue.deadLetterFate.isLost else { return queue.deadLetterFate }
-        let period = queue.facts.periods.trend
+        if queue.deadLetterFate.isLost { return queue.deadLetterFate }
+
+        // Without a fixed dead-letter routing key, each message keeps its own key. The bindings then cannot prove that
+        // it is routed, so check whether the dead-letter queues really receive anything.
         let targets = queue.deadLetterTargets
-        let discarded = queue.history.map(\.discarded)
-        let areTargetsUnchanged = targets.allSatisfy {
-            $0.role == .deadLetters && !$0.rules.limitsLength && $0.history.unchangedFor >= period
+        guard queue.rules.deadLetterKey == nil, !targets.isEmpty else { return nil }
+
+        let period = queue.facts.periods.trend
+        let nothingArrives = targets.allSatisfy { target in
+            // A queue that is consumed or has a length limit can receive messages without growing.
+            let wouldGrow = target.role == .deadLetters && !target.rules.limitsLength
+            return wouldGrow && target.history.unchangedFor >= period
         }
-        guard queue.rules.deadLetterKey == nil, !targets.isEmpty, areTargetsUnchanged, discarded.rises(over: period),
-            discarded.change(over: period) >= minUnrouted
-        else { return nil }
+        let discarded = queue.history.map(\.discarded)
+        let keepsRejecting = discarded.rises(over: period) && discarded.change(over: period) >= minUnrouted
+
+        // The queue keeps rejecting messages but none arrives in its dead-letter queues, so they are not being routed.
+        guard keepsRejecting, nothingArrives else { return nil }
         return .noRoute(exchange: queue.rules.deadLetterExchange ?? "", key: nil)
     }
 }
 
 extension QueueFacts {
     /// Whether its messages are taken with `basic.get` alone.
-    fileprivate var isPolled: Bool { !hasConsumers && record.info?.messageStats?.get?.value ?? 0 > 0 }
+    fileprivate var isPolled: Bool { !hasConsumers && (record.info?.messageStats?.get?.value ?? 0) > 0 }
 }

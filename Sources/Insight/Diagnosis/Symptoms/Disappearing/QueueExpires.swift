@@ -1,8 +1,9 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// A queue will be deleted before its delayed messages are due. It expires while it has no consumer, even with
-/// messages, and its messages are not dead-lettered (RabbitMQ, "Time-to-Live and Expiration": queue TTL).
+/// A queue will be deleted before its delayed messages are due. A queue with `expires` is deleted once it has been
+/// unused for that long, even if it holds messages, and these are not dead-lettered (RabbitMQ, "Time-to-Live and
+/// Expiration": queue TTL).
 struct QueueExpires: ProblemRule {
     static let kind = Problem.Kind.queueExpires
     static let layer = Layer.symptom(.disappearing)
@@ -19,9 +20,8 @@ struct QueueExpires: ProblemRule {
             // Each declaration and each `basic.get` restarts the expiry timer. If the queue has already outlived its
             // `expires`, a client must be renewing it.
             let lifetime = Seconds(milliseconds: expires)
-            guard min(queue.withoutConsumersFor, queue.total.duration { $0 > 0 }) <= lifetime + facts.lag else {
-                return nil
-            }
+            let unconsumedFor = min(queue.withoutConsumersFor, queue.total.duration { $0 > 0 })
+            guard unconsumedFor <= lifetime + facts.lag else { return nil }
             return Self(messages: messages, lifetime: lifetime, delay: Seconds(milliseconds: delay))
                 .detection(.warning, queue.object, lasted: 0)
         }

@@ -26,9 +26,10 @@ struct ShovelWithoutTarget: ProblemRule {
                 facts.targets(of: shovel) == []
             else { return nil }
             let source = facts.source(of: shovel)
-            let isStuck = destination.isQueue && record.info.pending ?? 0 > 0
+            let isStuck = destination.isQueue && (record.info.pending ?? 0) > 0
             let movedCount = max(
                 record.forwarded.change(over: facts.patience), source?.settled.change(over: facts.patience) ?? 0)
+            // An idle shovel loses nothing, so report only one that holds or moves messages.
             guard isStuck || movedCount > 0 else { return nil }
             let exchange = BrokerObject(
                 .exchange, destination.isQueue ? "" : destination.id.name, in: destination.id.vhost)

@@ -28,6 +28,7 @@ struct StreamDuplicates: ProblemRule {
             let earlierCause = facts.problem(kind, of: .queue(publisher.queue))?.cause as? Self
             let isUnchangedSinceReported = earlierCause?.stored == storedCount
             let window = isUnchangedSinceReported ? confirmed.span : min(unchangedFor, confirmed.span)
+            // If confirms keep arriving while the stream does not grow, the messages are being dropped as duplicates.
             guard window >= facts.scaled(resendTime), confirmed.rises(over: min(window, facts.periods.trend)) else {
                 return nil
             }
@@ -39,7 +40,8 @@ struct StreamDuplicates: ProblemRule {
         }
     }
 
-    /// The streams that have not grown since the first look, although a named publisher gets confirms.
+    /// The streams that need more readings before this rule can decide: they have not grown since they were first read,
+    /// although a named publisher may be getting confirms.
     static func doubts(in facts: Facts) -> [Doubt] {
         facts.observed.streamPublishers.values.compactMap { publisher, confirmed in
             let mayGetConfirms = confirmed.unchangedFor < facts.lag

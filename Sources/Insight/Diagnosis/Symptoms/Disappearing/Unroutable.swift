@@ -14,10 +14,11 @@ struct Unroutable: ProblemRule {
 
     /// This many messages may be published before their binding exists, for example when an application starts.
     private static let toleratedMessages = 4
-    /// An exchange is blamed if it fails to route at least this share of the unexplained messages.
+    /// The minimum share of a vhost's unintended unroutable messages that an exchange must account for to be blamed.
     private static let blamedShare = 1.0 / 3
-    /// If some messages are dropped on purpose, the loss of a vhost or an exchange is reported only if it exceeds the
-    /// intended drop rate times this factor. Rates are sampled at different moments, so they never add up exactly.
+    /// How large a loss must be to be reported when other messages are dropped on purpose, as a multiple of that
+    /// intended drop rate. `ofVhost` applies to the vhost's total, and `ofExchange` to a single exchange. The margin is
+    /// needed because rates are sampled at different moments and never add up exactly.
     private static let besideIntended = (ofVhost: 2.0, ofExchange: 0.1)
 
     /// The exchange types that are used for publish/subscribe, where a message without a subscriber can be normal.
@@ -26,13 +27,13 @@ struct Unroutable: ProblemRule {
     private static let storingTypes: Set<String> = ["x-delayed-message", "x-recent-history"]
 
     let perSecond: Double
-    /// The time over which that rate is averaged.
+    /// The time over which `perSecond` is averaged.
     let period: Seconds
     let isReturned: Bool
     let clients: [Client]
-    /// Nil if the exchange is not known.
+    /// Whether the exchange at fault has any bindings; nil if that exchange is not known.
     let hasBindings: Bool?
-    /// Whether the publisher may announce things without caring whether anything subscribes to them.
+    /// Whether the drops may be intended, as when a publisher emits events that need not have a subscriber.
     let mayBeIntended: Bool
 
     private typealias Exchange = Observations.Tracked<ExchangeInfo>
@@ -44,7 +45,7 @@ struct Unroutable: ProblemRule {
         /// Unroutable messages per second, averaged over ``window``.
         let rate: Double
         let window: Seconds
-        /// The worst first.
+        /// The exchanges that receive messages, starting with the one that fails to route the most.
         let suspects: [Suspect]
 
         /// The part of ``rate`` that is dropped on purpose.
@@ -75,7 +76,7 @@ struct Unroutable: ProblemRule {
         let counter = vhost.history.map(\.unroutable)
         guard let (rate, window) = facts.steadyRate(of: counter, slack: { _ in toleratedMessages }) else { return [] }
         let exchanges = facts.observed.exchanges.values.filter {
-            $0.info.vhost.exact == name.exact && $0.history.last?.published ?? 0 > 0
+            $0.info.vhost.exact == name.exact && ($0.history.last?.published ?? 0) > 0
         }
         guard isReadyToReport(on: exchanges, over: window, facts) else { return [] }
         let loss = Loss(
@@ -85,7 +86,9 @@ struct Unroutable: ProblemRule {
         return attribute(loss, facts)
     }
 
-    /// Whether the exchanges have been listed twice, which shows the one at fault, or it is no use waiting for that.
+    /// Whether the loss can be reported yet. Finding the exchange at fault takes two readings of each exchange. If the
+    /// second reading is overdue, the loss is reported without it, unless an exchange may be dropping messages on
+    /// purpose.
     private static func isReadyToReport(on exchanges: [Exchange], over window: Seconds, _ facts: Facts) -> Bool {
         let hasWaited = window > facts.periods.recent && facts.observedFor > facts.lag && !awaitsExchanges(facts)
         let exchangesListedOnce = exchanges.filter { $0.history.span == 0 }
@@ -94,7 +97,7 @@ struct Unroutable: ProblemRule {
         return exchangesListedOnce.isEmpty || canReportUnattributed
     }
 
-    /// The exchanges that have received messages in the window, those that route the fewest of them first.
+    /// The exchanges that have received messages in the window, starting with the one that fails to route the most.
     private static func suspects(among exchanges: [Exchange], over window: Seconds, _ facts: Facts) -> [Suspect] {
         let activeExchanges = exchanges.filter { $0.history.map(\.published).change(over: window) > 0 }
         var suspects = activeExchanges.map {
@@ -122,12 +125,13 @@ struct Unroutable: ProblemRule {
     /// Whether the worst exchange's own counters show a loss that is not intended.
     private static func showsInExchange(_ loss: Loss, _ facts: Facts) -> Bool {
         guard let suspect = loss.worstSuspect else { return false }
-        return losesSteadily(suspect, facts) && suspect.missing > besideIntended.ofExchange * loss.intendedRate
-            && suspect.exchange.history.span >= facts.periods.recent
+        let exceedsSamplingError = suspect.missing > besideIntended.ofExchange * loss.intendedRate
+        let hasEnoughHistory = suspect.exchange.history.span >= facts.periods.recent
+        return losesSteadily(suspect, facts) && exceedsSamplingError && hasEnoughHistory
     }
 
-    /// Blames the exchanges that lose messages, or else the vhost. Each exchange is a problem of its own, so that
-    /// muting one hides no other.
+    /// Returns a detection for each exchange that loses messages, or one for the vhost if no exchange can be blamed.
+    /// Each exchange is a separate problem, so that muting one does not hide another.
     private static func attribute(_ loss: Loss, _ facts: Facts) -> [Detection] {
         let requiredSuspects = loss.requiredSuspects
         let worstSuspect = loss.worstSuspect
@@ -161,9 +165,10 @@ struct Unroutable: ProblemRule {
         let queues = (bindings ?? []).filter { $0.destinationType == .queue }.map {
             BrokerObject.queue($0.destinationID)
         }
+        let isSilentLoss = !cause.isReturned && !cause.mayBeIntended
+        let subject = exchange.map { BrokerObject.exchange($0.id) } ?? BrokerObject(.vhost, name)
         return cause.detection(
-            cause.isReturned || cause.mayBeIntended ? .warning : .critical,
-            exchange.map { .exchange($0.id) } ?? BrokerObject(.vhost, name),
+            isSilentLoss ? .critical : .warning, subject,
             with: queues.filter { facts.isOpen(.silentPublisher, $0) },
             lasted: loss.counter.risingFor(atRate: loss.rate, minGap: window / 2), chart: (.unroutable, loss.counter))
     }
@@ -174,11 +179,12 @@ struct Unroutable: ProblemRule {
     private static func areAllIntended(
         _ dropped: Timeline<Int>, among exchanges: [Exchange], _ facts: Facts
     ) -> Bool {
-        // For other brokers, the total of a vhost begins with the first reading.
+        // Only RabbitMQ's totals can be compared. For other brokers, a vhost's total starts at Warren's first reading.
         guard facts.observed.broker?.isRabbitMQ == true else { return false }
         let optionalExchanges = exchanges.filter { isOptional($0.info, facts) }
         let intendedDrops = optionalExchanges.reduce(0) { $0 + max(0, $1.unrouted.last ?? 0) }
         guard intendedDrops > 0, let listedAt = optionalExchanges.map(\.history.end).min() else { return false }
+        // Use the vhost's total from just before the exchanges were read, which their totals must already include.
         let droppedBefore = dropped.value(ago: dropped.end - listedAt + facts.lag) ?? 0
         return droppedBefore <= intendedDrops + toleratedMessages
     }

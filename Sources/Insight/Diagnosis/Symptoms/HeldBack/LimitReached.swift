@@ -13,7 +13,7 @@ struct LimitReached: ProblemRule {
     /// channels it needs, so reaching the limit is no problem.
     private static let minChannelLimit = 10
 
-    /// "max-connections", "max-queues", "max-channels" or "channel_max".
+    /// The name of the limit: "max-connections", "max-queues", "max-channels" or "channel_max".
     let name: String
     let limit: Int
 
@@ -28,7 +28,7 @@ struct LimitReached: ProblemRule {
             return limit.name == LimitInfo.channels
                 ? ownedConnections.reduce(0) { $0 + $1.channels.asCount } : ownedConnections.count
         }
-        // A limit of 0 closes a vhost or a user on purpose.
+        // Ignore limits of 0, which an operator sets on purpose to block a vhost or a user.
         let vhostLimits = observed.limits.vhosts.filter { $0.value > 0 && usage($0, of: \.vhost) >= $0.value }.map {
             ($0, BrokerObject(.vhost, $0.owner))
         }

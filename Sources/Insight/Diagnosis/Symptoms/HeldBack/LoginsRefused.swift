@@ -8,7 +8,7 @@ struct LoginsRefused: ProblemRule {
     static let needs = [Source.logins]
     static let explains: Set<Problem.Kind> = [.connectionChurn]
 
-    /// A person may mistype a password this many times.
+    /// Up to this many refused logins are ignored, because a person may have mistyped a password.
     private static let toleratedRefusals = 4
 
     let perSecond: Double

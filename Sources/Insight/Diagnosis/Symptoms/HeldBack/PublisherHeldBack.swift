@@ -19,7 +19,7 @@ struct PublisherHeldBack: ProblemRule {
                 let client = facts.client(of: channel.info)
             else { return nil }
             let published = channel.history.map(\.published)
-            // Every burst triggers flow control briefly, so that alone is only a note.
+            // Every burst triggers flow control briefly, so it becomes a warning only if it lasts.
             return Self(client: client, seconds: states.span, perSecond: published.rate(over: states.span)).detection(
                 states.span >= facts.patience ? .warning : .info, client.object, lasted: states.span,
                 chart: (.publishes, published))

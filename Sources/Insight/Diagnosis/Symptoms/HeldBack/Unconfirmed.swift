@@ -24,10 +24,10 @@ struct Unconfirmed: ProblemRule {
             let seconds = min(waits.span, channel.history.map(\.accepted).unchangedFor)
             // Ignore a publisher that goes on publishing. It gets no confirms because its messages are refused, and it
             // is not waiting.
-            guard seconds >= facts.scaled(minWait),
-                channel.history.map(\.published).change(over: seconds) <= channel.info.messagesUnconfirmed ?? 0
-            else { return nil }
-            return Self(client: client, waiting: channel.info.messagesUnconfirmed ?? 0, seconds: seconds)
+            let unconfirmedCount = channel.info.messagesUnconfirmed ?? 0
+            let keepsPublishing = channel.history.map(\.published).change(over: seconds) > unconfirmedCount
+            guard seconds >= facts.scaled(minWait), !keepsPublishing else { return nil }
+            return Self(client: client, waiting: unconfirmedCount, seconds: seconds)
                 .detection(
                     .warning, client.object, lasted: seconds, chart: (.publishes, channel.history.map(\.published)))
         }

@@ -5,12 +5,13 @@ import WarrenBasics
 /// Memory and disk use rise and fall like a sawtooth, because the broker frees them in batches. So only the troughs
 /// count.
 struct Approach: Sendable {
-    /// The periods over which the troughs are compared. They do not depend on the patience, which is about consumers.
+    /// The periods, in seconds, over which the troughs (the lowest values) are compared. Unlike most periods they do
+    /// not scale with ``Facts/patience``, which describes how slow consumers may be.
     private static let periods: [Seconds] = [120, 540, 3_000]
     /// A trend is extrapolated for at most this many times the period in which it was observed.
     private static let reach = 5.0
-    /// Three troughs are compared. Each of the two rises between them must be at least this share of the whole rise, so
-    /// that one jump is not a trend.
+    /// The lowest values in the three thirds of a period are compared. Each of the two rises between them must be at
+    /// least this share of the total rise, so that a single jump does not count as a trend.
     private static let minStepShare = 0.25
     /// A level counts as close to its limit once it has been at or above `closeFrom` for this long.
     private static let minCloseTime: Seconds = 30
@@ -68,6 +69,6 @@ struct Approach: Sendable {
 
     var secondsLeft: Seconds? { perSecond.map { Double(room) / $0 } }
 
-    /// ", and will reach it in 3m", or nothing.
+    /// The end of a summary, such as ", and will reach it in 3m"; empty if the level is not rising.
     var forecast: String { secondsLeft.map { ", and will reach it in \($0.asAge)" } ?? "" }
 }

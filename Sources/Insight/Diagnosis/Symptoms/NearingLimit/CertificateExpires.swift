@@ -9,12 +9,12 @@ struct CertificateExpires: ProblemRule {
 
     /// Sorted by expiry, earliest first.
     let certificates: [ExpiringCertificate]
-    /// Seconds since 1970.
+    /// The current time, in seconds since 1970.
     let now: Seconds
 
     static func find(in facts: Facts) -> [Detection] {
         Dictionary(grouping: facts.observed.certificates, by: \.node).map { node, listed in
-            let certificates = listed.sorted { $0.expiresAt ?? .infinity < $1.expiresAt ?? .infinity }
+            let certificates = listed.sorted { ($0.expiresAt ?? .infinity) < ($1.expiresAt ?? .infinity) }
             // Clients may be served a different certificate from the one in the file, so this is never critical.
             return Self(certificates: certificates, now: facts.wallClock + facts.now).detection(
                 .warning, BrokerObject(.node, node), lasted: 0)

@@ -37,11 +37,12 @@ struct ChannelLeak: ProblemRule {
         }
     }
 
-    /// The connections with the most channels, until it is clear whether their number keeps rising.
+    /// The connections that should be polled individually: those with the most channels, for as long as it is unclear
+    /// whether their channel count keeps rising.
     static func connectionsInDoubt(_ facts: Facts) -> [Observations.Connection] {
         guard facts.observedFor < facts.patience else { return [] }
         let candidates = facts.observed.connections.values.filter {
-            $0.channels.last ?? 0 >= minChannels && !usesItsChannels($0, facts)
+            ($0.channels.last ?? 0) >= minChannels && !usesItsChannels($0, facts)
         }
         let largestFirst = candidates.sorted {
             ($0.channels.last ?? 0, $0.info.name) > ($1.channels.last ?? 0, $1.info.name)
@@ -101,13 +102,15 @@ extension Facts {
             guard let growth = steadyGrowth, growth >= Self.minLeaked, counts.unchangedFor < window / 3 else {
                 return nil
             }
+            // At this rate, reaching the current count takes `count * window / growth` seconds.
             let hasGrownForLong = Double(counts.last ?? 0) * window >= Double(growth) * self.periods.trend
             guard window >= self.periods.trend || hasGrownForLong else { return nil }
             return counts.rate(over: window)
         }.first
     }
 
-    /// The user as an object of a problem if it has reached a limit; otherwise empty.
+    /// Returns the user, to be listed among a problem's related objects, if it has reached a limit; otherwise an empty
+    /// array.
     func limitedUser(_ name: String) -> [BrokerObject] {
         [BrokerObject(.user, name)].filter { isOpen(.limitReached, $0) }
     }

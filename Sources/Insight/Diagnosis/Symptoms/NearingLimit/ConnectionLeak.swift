@@ -37,7 +37,7 @@ struct ConnectionLeak: ProblemRule {
     private static func detection(of group: [ConnectionInfo], _ facts: Facts) -> Detection? {
         let listedAt = facts.wallClock + (facts.observed.readAt[.connections] ?? 0)
         let ages = group.compactMap { $0.connectedAt.map { listedAt - Seconds(milliseconds: $0) } }.sorted()
-        guard let newestConnection = group.max(by: { $0.connectedAt ?? 0 < $1.connectedAt ?? 0 }),
+        guard let newestConnection = group.max(by: { ($0.connectedAt ?? 0) < ($1.connectedAt ?? 0) }),
             let oldestAge = ages.last
         else { return nil }
         let subject = subject(of: group, newest: newestConnection)
@@ -67,7 +67,8 @@ struct ConnectionLeak: ProblemRule {
             in: newestConnection.vhost ?? "")
     }
 
-    /// The first window throughout which connections were opened; nil if there is none. `ages` is in ascending order.
+    /// The shortest trend period throughout which new connections were opened; nil if there is none. `ages` holds the
+    /// connections' ages in ascending order.
     private static func leakWindow(ages: [Seconds], oldestAge: Seconds, _ facts: Facts) -> Seconds? {
         // A leak opens connections in each third of a window, whereas a pool opens them all at once.
         facts.periods.forTrends.first { window in

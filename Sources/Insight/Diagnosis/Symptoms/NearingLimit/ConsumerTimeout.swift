@@ -13,7 +13,8 @@ struct ConsumerTimeout: ProblemRule {
     /// A wait for an ack, or a pause between two redeliveries, counts as a timeout if it lasts this share of the
     /// timeout. The shares are below 1 because sampling makes both look shorter than they are.
     private static let observedShare = (ofWait: 0.9, ofPause: 0.8)
-    /// After each timeout, this many samples may find the message ready.
+    /// The number of samples per timeout that may show no unacked message, because the message is briefly back in the
+    /// queue before it is redelivered.
     private static let samplesBetweenDeliveries = 2
 
     let client: Client?
@@ -51,10 +52,14 @@ struct ConsumerTimeout: ProblemRule {
         }
         let unheldSamples = queue.history.values(from: secondsWithoutAck).count { $0.unacked == 0 }
         let wasAlwaysHeld = unheldSamples <= Self.samplesBetweenDeliveries * Int(secondsWithoutAck / timeout + 1)
+        // A message that was held almost without a break, and redelivered after about one timeout, was taken back by
+        // the broker. A consumer that requeues or crashes would cause quicker redeliveries.
         hasTimedOut = wasRedelivered && hadLongPause && wasAlwaysHeld
-        guard hasTimedOut || stall?.seconds ?? 0 >= Self.nearShare * timeout else { return nil }
+        let stalledFor = stall?.seconds ?? 0
+        let isNearTimeout = stalledFor >= Self.nearShare * timeout
+        guard hasTimedOut || isNearTimeout else { return nil }
         client = consumer.client
-        heldSeconds = hasTimedOut ? secondsWithoutAck : stall?.seconds ?? 0
+        heldSeconds = hasTimedOut ? secondsWithoutAck : stalledFor
         timeoutSeconds = timeout
     }
 

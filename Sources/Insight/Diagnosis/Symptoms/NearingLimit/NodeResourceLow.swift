@@ -12,7 +12,8 @@ struct MemoryLow: ProblemRule {
 
     /// Above this share of the limit, one garbage collection can set off the alarm.
     private static let closeShare = 0.9
-    /// Below this share no rise is reported, because a node's memory grows quickly whenever its load does.
+    /// The minimum share of the limit at which rising memory use is reported. Below it a rise is normal, because a
+    /// node's memory grows quickly whenever its load does.
     private static let minShare = 0.5
 
     let gauge: NodeResources.Gauge
@@ -72,9 +73,10 @@ struct DiskLow: ProblemRule {
             guard let gauge = node.latest.disk,
                 let approach = Approach(
                     node.freeDisk.map { -$0 }, limit: -gauge.limit, closeFrom: -gauge.limit - closeRoomBytes,
-                    earlier: earlier?.approach),
-                approach.room <= closeRoomBytes || !isWithinRetention(approach, on: name, facts)
+                    earlier: earlier?.approach)
             else { return nil }
+            let isClose = approach.room <= closeRoomBytes
+            guard isClose || !isWithinRetention(approach, on: name, facts) else { return nil }
             let use = ByteUse(.disk, on: name, grown: approach.grown, facts)
             return Self(gauge: gauge, approach: approach, use: use).detection(
                 .warning, subject, with: use.objects, lasted: approach.lasted, chart: (.freeDisk, node.freeDisk))
@@ -86,6 +88,7 @@ struct DiskLow: ProblemRule {
         let growingStreams = facts.queues(on: node).filter {
             $0.record.type == .stream && $0.total.change(over: facts.patience) != 0
         }
+        // Retention deletes whole segments, so a stream can exceed its size limit by one segment.
         let maxSizes = growingStreams.compactMap { stream in
             stream.rules["max-length-bytes"]?.integerValue.map { retainedBytes in
                 let segmentBytes = stream.rules["stream-max-segment-size-bytes"]?.integerValue ?? defaultSegmentBytes
@@ -121,7 +124,8 @@ struct DescriptorsLow: ProblemRule {
 
     /// Above this share of the limit, there would be no room for the clients of a failed node.
     private static let closeShare = 0.8
-    /// Below this share no rise is reported, because clients connect in waves.
+    /// The minimum share of the limit at which a rising descriptor count is reported. Below it a rise is normal,
+    /// because clients connect in waves.
     private static let minShare = 0.5
 
     let gauge: NodeResources.Gauge

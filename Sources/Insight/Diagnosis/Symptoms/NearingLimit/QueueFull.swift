@@ -7,7 +7,7 @@ struct QueueFull: ProblemRule {
     static let layer = Layer.symptom(.nearingLimit)
     static let explains: Set<Problem.Kind> = [.deadLettersArriving, .messagesDisappear, .unconfirmed]
 
-    /// The queue is taken to have been full ever since it reached this share of its present length.
+    /// The time for which the queue has been full is measured from when it reached this share of its current length.
     private static let sameLengthShare = 0.9
 
     let limit: QueueLimit
@@ -60,9 +60,13 @@ struct QueueFull: ProblemRule {
     private var keepsLatest: Bool { limit == .messages(1) && !refuses }
 
     private func severity(of queue: QueueFacts) -> Problem.Severity {
+        // A queue with a length limit of 0 dead-letters every message that it cannot deliver at once, which is
+        // intended.
         let onlyForwards = limit == .messages(0) && !fate.isLost
         if keepsLatest || onlyForwards { return .info }
         guard perSecond != nil else {
+            // No counter shows an overflow. That is reassuring only if the counters include all clients, and they omit
+            // MQTT and AMQP 1.0 clients.
             let hasOtherClients = queue.facts.observed.connections.values.contains { connection in
                 guard connection.info.vhost.exact == queue.id.vhost.exact else { return false }
                 return connection.info.isMQTT || connection.info.hasSessions
@@ -72,7 +76,7 @@ struct QueueFull: ProblemRule {
         }
         guard refuses else { return fate.isLost ? .critical : .warning }
         // Only a publisher with confirms learns of the refusal.
-        let publishers = queue.facts.channels(in: queue.id.vhost).filter { $0.history.last?.published ?? 0 > 0 }
+        let publishers = queue.facts.channels(in: queue.id.vhost).filter { ($0.history.last?.published ?? 0) > 0 }
         let goesUnnoticed = !publishers.isEmpty && publishers.allSatisfy { $0.info.confirm == false }
         return queue.role == .deadLetters || goesUnnoticed ? .critical : .warning
     }

@@ -34,21 +34,23 @@ struct QueueLeak: ProblemRule {
         let subject = BrokerObject.queue(familyID)
         let rate = facts.leakRate(of: counts)
         let isRandom = family.hasRandomNames
+        // Rule out most groups from their consumer counts alone, before examining each queue.
         let mayBeAbandoned =
-            isRandom
-            && family.members.count { facts.observed.queues.consumerCount(of: $0) ?? 0 == 0 } >= minAbandoned
+            isRandom && family.members.count { (facts.observed.queues.consumerCount(of: $0) ?? 0) == 0 } >= minAbandoned
         guard rate != nil || mayBeAbandoned || facts.isOpen(kind, subject) else { return nil }
         let members = family.members.compactMap(facts.queue)
         let consumedQueues = members.filter(\.hasConsumers)
         let owners = consumersByConnection(of: consumedQueues, in: familyID.vhost, facts)
         // Blame the only connection that consumes these queues, or else the owner of an exclusive one.
         let owner = owners.count == 1 ? owners.values.first?.first : exclusiveOwner(among: members, facts)
-        // One queue per client is normal. So is a queue that expires, or one that is not meant to be consumed.
+        // A queue without a consumer is abandoned, unless it will expire by itself or is not meant to be consumed.
         let abandonedCount = members.count {
             !$0.hasConsumers && $0.record.rules != nil && $0.rules.expires == nil && $0.role == .work
         }
         let isGrowing = rate != nil || facts.isOpen(kind, subject)
         let isMostlyAbandoned = abandonedCount * 2 >= count
+        // One queue per client is normal, but a few connections that consume many randomly named queues have leaked
+        // them.
         let hasFewOwners = isRandom && owners.count * queuesPerOwner <= consumedQueues.count
         let isUnused = isMostlyAbandoned || hasFewOwners
         let isPiling = isGrowing && isUnused
@@ -85,7 +87,7 @@ struct QueueLeak: ProblemRule {
     static func doubts(in facts: Facts) -> [Doubt] {
         facts.observed.queues.families.compactMap { familyID, family in
             let counts = family.sizes
-            guard counts.last ?? 0 >= minQueues, counts.notFallenFor >= counts.span, counts.unchangedFor < facts.lag
+            guard (counts.last ?? 0) >= minQueues, counts.notFallenFor >= counts.span, counts.unchangedFor < facts.lag
             else { return nil }
             guard counts.rows.count > 1 || family.hasRandomNames else { return nil }
             return Doubt(subject: .queue(familyID), lists: needs)

@@ -7,14 +7,15 @@ struct BusyPolling: ProblemRule {
     static let layer = Layer.symptom(.repeating)
     static let needs = [Source.channels]
 
-    /// Empty responses per second. A client that pauses for even 10 ms stays below this.
+    /// The minimum rate of empty `basic.get` responses per second that is reported. A client that pauses for even 10 ms
+    /// between polls stays below it.
     private static let minPollsPerSecond = 100.0
 
     let client: Client
     let perSecond: Double
 
     static func find(in facts: Facts) -> [Detection] {
-        let pollingChannels = facts.observed.channels.values.filter { $0.history.last?.emptyPolls ?? 0 > 0 }
+        let pollingChannels = facts.observed.channels.values.filter { ($0.history.last?.emptyPolls ?? 0) > 0 }
         return pollingChannels.sorted { $0.info.name < $1.info.name }.compactMap { channel in
             let polls = channel.history.map(\.emptyPolls)
             guard let (rate, _) = facts.steadyRate(of: polls, slack: { Int(minPollsPerSecond * $0) }),

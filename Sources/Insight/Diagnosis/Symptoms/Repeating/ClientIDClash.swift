@@ -12,7 +12,7 @@ struct ClientIDClash: ProblemRule {
     /// The fewest connections within ``period`` that indicate a clash. A device on a poor network also reconnects, but
     /// less often.
     private static let minConnections = 4
-    /// The time in which those connections are counted.
+    /// The time within which ``minConnections`` connections must have been opened.
     private static let period: Seconds = 180
     /// At least this many connections must have been opened within half a minute of the previous connection.
     private static let minQuickConnections = 2
@@ -45,8 +45,8 @@ struct ClientIDClash: ProblemRule {
         return isOpen || keepsReconnecting
     }
 
-    /// The clients whose connections were new at the last reading. After the first readings, this includes only clients
-    /// that were seen to reconnect.
+    /// The MQTT clients that need more readings before this rule can decide, because they connected shortly before the
+    /// last reading. After the first few readings, only clients that were seen to reconnect are included.
     static func doubts(in facts: Facts) -> [Doubt] {
         let isFirstLook = facts.observed.readingSpan(of: .connections) < facts.lag
         return facts.observed.devices.values.compactMap { info, connectedAt in

@@ -7,17 +7,19 @@ struct ConnectionChurn: ProblemRule {
     static let layer = Layer.symptom(.repeating)
     static let needs = [Source.connections]
 
-    /// Connections per second that are a problem even if their user is not known.
+    /// The minimum rate of new connections per second that is reported even if their user is not known.
     private static let minAnonymousRate = 2.0
     /// ``minAnonymousRate`` is divided by this while the problem is open, so that the problem does not flap.
     private static let hysteresis = 2.0
-    /// How many of the readings, and what share of them, must find a short-lived connection to open the problem and to
-    /// keep it open. A job that connects only now and then is absent from most readings.
+    /// The minimum number and share of recent readings that must contain a short-lived connection. `toBegin` applies to
+    /// a new problem, and `toLast` to one that is already open. A job that connects only now and then is absent from
+    /// most readings.
     private static let minBusyLooks = (toBegin: (count: 3, share: 0.6), toLast: (count: 2, share: 0.3))
     /// The publish rates of a vhost and of its channels can differ by this many messages per second through sampling
     /// alone.
     private static let publishNoise = 0.2
-    /// Above this many publishes per second, the listed channels mask the publishes of short-lived connections.
+    /// If a vhost's long-lived channels publish at least this many messages per second, the publishes of short-lived
+    /// connections are lost in the noise.
     private static let maskingRate = 5.0
 
     let clientName: String?
@@ -31,6 +33,8 @@ struct ConnectionChurn: ProblemRule {
         let rate = connectionsCreated.span > 0 ? connectionsCreated.rate(over: facts.periods.recent) : nil
         let userDetections = detectionsByUser(brokerRate: rate, facts)
         let minRate = facts.isOpen(kind) ? minAnonymousRate / hysteresis : minAnonymousRate
+        // A high broker-wide rate needs a detection of its own only if no reported user could account for it by opening
+        // a connection for each message.
         let mayUserBePublishing = userDetections.contains { ($0.cause as? Self)?.publishesPerSecond != 0 }
         guard let rate, rate >= minRate, connectionsCreated.rises(over: facts.periods.recent), !mayUserBePublishing
         else {
@@ -38,9 +42,10 @@ struct ConnectionChurn: ProblemRule {
         }
         let suspects = vhostsWithUnlistedPublishers(connectionRate: rate, facts)
         guard let vhost = suspects.max(by: { $0.rate < $1.rate }) else {
+            guard userDetections.isEmpty else { return userDetections }
+            // Neither a user nor a vhost can be blamed, so report the broker as a whole.
             let anonymous = Self(clientName: nil, brokerPerSecond: rate, publishesPerSecond: nil)
-            return userDetections.isEmpty
-                ? [anonymous.detection(.warning, .broker, lasted: facts.periods.recent)] : userDetections
+            return [anonymous.detection(.warning, .broker, lasted: facts.periods.recent)]
         }
         let cause = Self(clientName: nil, brokerPerSecond: rate, publishesPerSecond: vhost.rate)
         return userDetections + [
@@ -87,8 +92,8 @@ struct ConnectionChurn: ProblemRule {
         }
     }
 
-    /// The publishes per second in a vhost that none of its listed channels accounts for; nil if those channels mask
-    /// them.
+    /// The publishes per second in a vhost that come from none of the channels that the broker lists. Nil if the rate
+    /// is unknown, or if the listed channels publish too much for it to be measured.
     private static func unlistedPublishes(in vhost: String, _ facts: Facts) -> Double? {
         guard let (listedRate, unlistedRate) = publishes(in: vhost, over: min(facts.patience, facts.observedFor), facts)
         else {
@@ -98,7 +103,8 @@ struct ConnectionChurn: ProblemRule {
         return listedRate < maskingRate ? 0 : nil
     }
 
-    /// The publishes per second of a vhost's listed channels, and the rest. Nil if they are not known.
+    /// Splits a vhost's publishes per second into those of the channels that the broker lists, and the rest. Nil if the
+    /// rates are not known.
     private static func publishes(in vhost: String, over window: Seconds, _ facts: Facts) -> (
         listed: Double, rest: Double
     )? {

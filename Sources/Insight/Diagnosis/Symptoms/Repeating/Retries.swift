@@ -6,7 +6,7 @@ import WarrenTopology
 struct Retries: Sendable {
     /// The path that a failed message takes back to the consumers.
     private struct Loop {
-        /// Nil for a quorum queue's delayed retry.
+        /// The queue in which failed messages wait; nil if a quorum queue delays its own retries.
         var retryQueue: QueueFacts?
         var waiting: Timeline<Int>
         /// Running counts of failed attempts, of new messages and of finished messages.
@@ -14,27 +14,30 @@ struct Retries: Sendable {
         var delay: Seconds = 0
     }
 
-    /// Retries that succeed or are given up level off within this many delays.
+    /// The minimum observation period, as a multiple of the retry delay. If retries succeed or are given up, the number
+    /// of waiting messages levels off within that time.
     private static let rounds = 5.0
     /// Each waiting message must have failed this many times on average.
     private static let minFailuresEach = 3
-    /// With this many times as many failures as new or finished messages, the same messages are circling.
+    /// If failures outnumber both new and finished messages by this factor, the same messages must be failing
+    /// repeatedly.
     private static let circlingFactor = 10
     /// Growth counts only if the rate of new messages has risen by at most this factor, because more traffic also
     /// causes more retries.
     private static let maxTrafficRise = 4.0 / 3
     /// An open problem stays open while the number of waiting messages is at least this share of its earlier peak.
     private static let lastingShare = 0.8
-    /// The minimum growth in the number of waiting messages: of the level over the whole period, and of the peaks from
-    /// one third of the period to the next. For large counts, the threshold follows the square root of the count
-    /// instead, which is the size of its random variation.
+    /// The minimum rise in the number of waiting messages that counts as growth. `ofLevel` applies to the rise over the
+    /// whole period, and `ofPeaks` to the rise in the maximum from one third of the period to the next. Large counts
+    /// vary more, so their thresholds grow with the square root of the count.
     private static let minGrowth = (ofLevel: 20.0, ofPeaks: 4.0)
-    /// Lower peaks than this are too irregular to compare.
+    /// The minimum peak in the number of waiting messages at which peaks are compared. Smaller peaks are too irregular.
     private static let minPeak = 50
-    /// Nothing is succeeding if this share of the attempts fails, and each new message has had this many attempts.
+    /// The thresholds for concluding that nearly every task fails: the minimum share of attempts that fail, and the
+    /// minimum number of failures per new message.
     private static let totalFailure = (share: 0.9, attempts: 2)
 
-    /// Nil for a quorum queue's delayed retry.
+    /// The queue in which failed messages wait; nil if a quorum queue delays its own retries.
     let retryQueue: BrokerObject?
     let waiting: Timeline<Int>
     /// The most messages that have waited lately.
@@ -132,9 +135,10 @@ struct Retries: Sendable {
         let newCount = max(loop.fresh.change(over: period), 0)
         let finishedCount = max(loop.finished.change(over: period), 0)
         let failsAlways = Double(failureCount) >= totalFailure.share * Double(failureCount + finishedCount)
-        let hasAttempts =
-            failureCount >= totalFailure.attempts * newCount && newCount * 2 >= loop.waiting.change(over: period)
-        return failsAlways && hasAttempts
+        let failsRepeatedly = failureCount >= totalFailure.attempts * newCount
+        // Tasks that are merely scheduled for later fill the retry queue without passing through the work queue first.
+        let newTasksExplainGrowth = newCount * 2 >= loop.waiting.change(over: period)
+        return failsAlways && failsRepeatedly && newTasksExplainGrowth
     }
 
     private static func hasSteadyTraffic(_ loop: Loop, over period: Seconds) -> Bool {

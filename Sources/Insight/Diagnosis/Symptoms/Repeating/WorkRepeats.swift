@@ -36,14 +36,16 @@ struct WorkRepeats: ProblemRule {
 
 /// The broker delivers messages again at a steady rate.
 struct Redeliveries: Sendable {
-    /// A consumer may restart this many times in a period. Each time, the messages that it holds are redelivered.
+    /// The number of consumer restarts per period that is tolerated. Each restart redelivers the messages that the
+    /// consumer held, which is not a loop.
     private static let toleratedRestarts = 3
-    /// The redeliveries per ack at which a loop is certain, at which a known loop continues, and at which a note is
-    /// made. Messages that fail once and then succeed cause fewer redeliveries than acks.
+    /// Thresholds in redeliveries per ack. From `certain` a loop is reported, from `lasting` a reported loop stays
+    /// open, and from `noted` a possible loop is shown as `info`. Messages that fail once and then succeed cause fewer
+    /// redeliveries than acks.
     private static let perAck = (certain: 1.5, lasting: 1.0, noted: 0.25)
-    /// The share of samples in which the queue must be at its lowest length to indicate a slow loop. A few messages
-    /// that loop among quickly finished ones keep the length at a floor above 0. Without a loop, a queue that is so
-    /// often nearly empty would sometimes be empty.
+    /// The minimum share of samples in which the queue must be at its lowest length to indicate a slow loop. A few
+    /// looping messages keep that length above 0, whereas a healthy queue that is so often nearly empty would sometimes
+    /// be completely empty.
     private static let floorShare = 0.5
     /// The minimum number of redeliveries per ack for a slow loop.
     private static let slowLoopPerAck = 0.15
@@ -78,6 +80,8 @@ struct Redeliveries: Sendable {
     private static func isSlowLoop(in queue: QueueFacts, _ redelivered: Timeline<Int>, wasLoop: Bool) -> Bool {
         let period = queue.facts.periods.trend
         let lengths = queue.history.values(from: period).map(\.total)
+        // The consumers keep up, because at times nothing is ready. If the queue is still never empty while
+        // redeliveries continue, the same few messages are probably staying in it.
         guard redelivered.rises(over: period), let floor = lengths.min(), floor > 0,
             queue.ready.values(from: period).contains(0)
         else { return false }

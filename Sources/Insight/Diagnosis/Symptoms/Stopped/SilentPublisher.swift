@@ -51,16 +51,17 @@ struct SilentPublisher: ProblemRule {
 
 /// The pause of a queue that used to get messages without a break.
 struct Silence {
-    /// Fewer messages than this are not a steady flow.
+    /// The minimum number of messages that counts as a steady flow.
     private static let minMessages = 30
-    /// A deployment may interrupt a publisher for this long.
+    /// The minimum length of a reported silence. A deployment may interrupt a publisher for this long.
     private static let minTime: Seconds = 90
     /// A flow that has lasted this long, and since the start of the history, is not just a job that has finished.
     private static let constantTime: Seconds = 300
     /// The allowance for a late sample. In a steady flow every sample shows new messages, but a sample may arrive this
     /// much later than usual.
     private static let sampleJitter: Seconds = 5
-    /// If more channels than this may have been the publisher, reading the past of each costs the broker too much.
+    /// The maximum number of candidate channels whose histories are fetched to find the publisher. With more candidates
+    /// none is fetched, because that would put too much load on the broker.
     private static let maxChannelsInDoubt = 20
 
     let queue: QueueFacts
@@ -81,9 +82,12 @@ struct Silence {
         let facts = queue.facts
         let published = queue.published
         seconds = published.unchangedFor
-        guard seconds >= facts.scaled(Self.minTime), !queue.record.isExclusive, !queue.record.isAutoDelete,
+        // Traffic to a temporary queue or an error queue is expected to stop.
+        let isTemporary = queue.record.isExclusive || queue.record.isAutoDelete
+        guard seconds >= facts.scaled(Self.minTime), !isTemporary,
             queue.role == .work, !Purpose.errorQueue.matches(queue.id.name)
         else { return nil }
+        // Walk back from the start of the silence for as long as every sample showed new messages.
         let flow = published.rows.dropLast().reversed().prefix {
             $0.until - $0.time < facts.lag + Self.sampleJitter && $0.value > 0
         }
@@ -107,7 +111,8 @@ struct Silence {
             && flowBegan <= queue.published.start + facts.lag
     }
 
-    /// The channels that have published enough and stopped when the flow did, as far as their histories show.
+    /// The channels that were probably the queue's publishers: they published enough messages, and stopped at about the
+    /// time when the queue went silent.
     var stoppedChannels: [ChannelInfo] {
         let facts = queue.facts
         return possiblePublishers.filter { channel in
@@ -118,15 +123,16 @@ struct Silence {
         }.map(\.info)
     }
 
-    /// The channels that publish nothing now. Only their past shows which of them stopped when the flow did.
+    /// The names of the idle channels whose histories should be fetched, to find out which of them stopped publishing
+    /// when the queue went silent.
     var channelsInDoubt: [String] {
-        let idleChannels = possiblePublishers.filter { $0.info.messageStats?.publish?.rate ?? 0 == 0 }
+        let idleChannels = possiblePublishers.filter { ($0.info.messageStats?.publish?.rate ?? 0) == 0 }
         return idleChannels.count <= Self.maxChannelsInDoubt ? idleChannels.map(\.info.name) : []
     }
 
     private var possiblePublishers: [Observations.Tracked<ChannelInfo>] {
         queue.facts.channels(in: queue.id.vhost).filter {
-            $0.history.last?.published ?? 0 >= min(messages, Self.minMessages)
+            ($0.history.last?.published ?? 0) >= min(messages, Self.minMessages)
         }
     }
 }

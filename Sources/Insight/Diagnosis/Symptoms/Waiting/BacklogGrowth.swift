@@ -7,12 +7,12 @@ struct BacklogGrowth: Sendable {
     /// If the queue will be full within this time, the growth need only last for ``Facts/patience`` instead of
     /// ``minTime``.
     private static let nearOverflow: Seconds = 600
-    /// A backlog that grows by fewer messages is not worth an alarm.
+    /// The minimum growth, in messages, that is reported.
     private static let minGrowth = 10
 
     /// For how long there has been a backlog.
     let seconds: Seconds
-    /// The time over which it has grown.
+    /// The time over which the backlog has grown.
     let period: Seconds
     /// The average deliveries per second over ``period``; nil if deliveries are not counted.
     let outPerSecond: Double?
@@ -22,8 +22,8 @@ struct BacklogGrowth: Sendable {
         let facts = queue.facts
         let ready = queue.ready
         seconds = ready.duration { $0 > 0 }
-        let isAsLarge = ready.change(over: facts.periods.trend) > 0 || queue.reachedLimit != nil
-        let keepsGrowing = wasGrowing && isAsLarge
+        let isLargerOrFull = ready.change(over: facts.periods.trend) > 0 || queue.reachedLimit != nil
+        let keepsGrowing = wasGrowing && isLargerOrFull
         let ongoingPeriod = keepsGrowing ? facts.periods.trend : nil
         guard let period = Self.period(of: queue, backlogged: seconds) ?? ongoingPeriod else { return nil }
         self.period = period
@@ -51,15 +51,16 @@ struct BacklogGrowth: Sendable {
         let isNearOverflow = (queue.forecast?.seconds ?? .infinity) < facts.scaled(nearOverflow)
         let wait = isNearOverflow ? facts.patience : facts.scaled(minTime)
         let minPeriod = max(wait, Habit.burstMargin * longestEarlier)
-        return [minPeriod, facts.periods.history].first {
-            $0 >= minPeriod && $0 <= backlogged && queue.ready.growth(over: $0) ?? 0 >= minGrowth
+        return [minPeriod, facts.periods.history].first { period in
+            guard period >= minPeriod, period <= backlogged else { return false }
+            return (queue.ready.growth(over: period) ?? 0) >= minGrowth
         }
     }
 }
 
 /// Consumers acknowledge messages, and yet hold more and more.
 struct UnackedSurplus: Sendable {
-    /// A smaller growth is the ordinary variation of the messages in flight.
+    /// The minimum growth in unacked messages that is reported. Less than this is ordinary variation.
     private static let minGrowth = 10
     /// Consumers may normally hold as many messages as they acknowledge in this time, because the number of messages in
     /// flight grows with the traffic (Little's law).
@@ -67,9 +68,9 @@ struct UnackedSurplus: Sendable {
     /// Consumers that have built up and then finished a similar number of messages this often are working in batches.
     private static let minBatches = 3
 
-    /// For how long they have held messages.
+    /// For how long the consumers have held unacked messages without a break.
     let seconds: Seconds
-    /// The time over which their number has grown.
+    /// The time over which the number of unacked messages has grown.
     let period: Seconds
 
     init?(_ queue: QueueFacts, wasGrowing: Bool) {
@@ -79,7 +80,7 @@ struct UnackedSurplus: Sendable {
         let periods = queue.facts.periods
         let unacked = queue.history.map(\.unacked)
         let growthPeriod = periods.forTrends.first {
-            unacked.growth(over: $0) ?? 0 >= Self.minGrowth && queue.settled.rises(over: $0)
+            (unacked.growth(over: $0) ?? 0) >= Self.minGrowth && queue.settled.rises(over: $0)
         }
         let keepsGrowing =
             wasGrowing && unacked.change(over: periods.trend) > 0 && queue.settled.change(over: periods.trend) > 0

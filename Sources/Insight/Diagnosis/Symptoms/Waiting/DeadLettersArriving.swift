@@ -7,7 +7,8 @@ struct DeadLettersArriving: ProblemRule {
         enum Reason: Sendable { case rejected, expired, overflowed }
 
         let queue: String
-        /// Nil if an application publishes its failures itself.
+        /// Why the origin queue dead-letters messages; nil if no counter shows it, as when an application publishes its
+        /// failures itself.
         let reason: Reason?
         /// The share of the origin queue's messages that end up here; nil if its messages are not counted.
         let share: Double?
@@ -16,21 +17,22 @@ struct DeadLettersArriving: ProblemRule {
     static let kind = Problem.Kind.deadLettersArriving
     static let layer = Layer.symptom(.waiting)
 
-    /// A smaller share of failures is normal.
+    /// The minimum share of a source queue's messages that must fail for a warning. Fewer failures than this are
+    /// normal.
     private static let everydayShare = 0.05
     /// How many new dead letters it takes to report the problem as `info`, and as a warning.
     private static let minGrowth = (ofNote: 3, ofAlarm: 10)
-    /// This many dead letters at once are worth a note.
+    /// The minimum number of dead letters in a single burst that is reported, as `info`.
     private static let minBurst = 100
-    /// The thresholds of an alarm are divided by this while it lasts, so that it does not flap.
+    /// While the problem is a warning, the thresholds for a warning are divided by this, so that it does not flap.
     private static let hysteresis = 2
 
     let count: Int
-    /// 0 if ``count`` messages have come in one burst.
+    /// The rate at which dead letters arrive; 0 if all ``count`` messages came in one burst.
     let perSecond: Double
     let origins: [Origin]
     let forecast: Forecast?
-    /// See ``QueueFacts/growth``.
+    /// The change in the number of ready messages per second, averaged over the last minute.
     var recentGrowth = 0.0
 
     static func find(in facts: Facts) -> [Detection] { facts.queues.compactMap(detection) }
@@ -60,11 +62,12 @@ struct DeadLettersArriving: ProblemRule {
             lasted: queue.total.risingFor(atRate: max(rate, 0), minGap: window / 2), chart: (.ready, queue.total))
     }
 
-    /// Notes that consumers rejected many messages at once in the last few minutes. The burst is over, so it is not an
-    /// alarm.
+    /// Returns a detection if consumers rejected many messages at once in the last few minutes. The burst is over, so
+    /// its severity is only `info`.
     private static func burst(into queue: QueueFacts) -> Detection? {
         let window = queue.facts.periods.long
         let count = queue.total.change(over: window)
+        // Blame the source queues whose rejections account for at least half of the new dead letters.
         let sources = queue.failingSources.filter {
             $0.isCounted && $0.history.map(\.discarded).change(over: window) * 2 >= count
         }
@@ -104,7 +107,7 @@ struct DeadLettersArriving: ProblemRule {
         return source.reachedLimit != nil ? .overflowed : .expired
     }
 
-    /// The queue whose name lacks the last word of this one: `orders.error` suggests `orders`.
+    /// Guesses the source queue by removing the last word from this queue's name: `orders.error` suggests `orders`.
     private static func sourceGuessedFromName(of queue: QueueFacts) -> QueueFacts? {
         guard let separator = queue.id.name.lastIndex(where: { !$0.isLetter }) else { return nil }
         return queue.facts.queue(QueueID(vhost: queue.id.vhost, name: String(queue.id.name[..<separator])))

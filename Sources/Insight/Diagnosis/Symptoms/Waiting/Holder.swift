@@ -8,11 +8,13 @@ struct Holder: Sendable {
     /// The time allowed for a consumer's first jobs while no other messages wait. It is RabbitMQ's default consumer
     /// timeout.
     private static let firstJobTime: Seconds = 1_800
-    /// The patience for an AMQP 1.0 link. Its figures are always current, so it needs no allowance for late statistics.
+    /// The minimum time for which an AMQP 1.0 link or an MQTT client must hold messages to count as stuck. It is
+    /// shorter than the default patience, because a link's figures are always current and need no allowance for late
+    /// statistics.
     private static let linkPatience: Seconds = 51
 
     let client: Client?
-    /// Nil for a client whose messages no counter includes.
+    /// The consumer's details; nil for an AMQP 1.0 or MQTT client, whose deliveries the broker does not count.
     let consumer: QueueFacts.Consumer?
     let held: Int
     let seconds: Seconds
@@ -50,6 +52,7 @@ struct Holder: Sendable {
         var limit = max(
             queue.holdsScheduledTasks ? facts.periods.trend : facts.patience, Habit.jobMargin * queue.usualHold)
         let hasRoom = if let prefetch = stall.consumer.prefetch { stall.held < prefetch } else { false }
+        // A consumer that is below its prefetch limit and still gets deliveries may be collecting a batch.
         if hasRoom, stall.held > 1, queue.delivered.unchangedFor < facts.patience {
             limit = max(limit, facts.scaled(batchTime))
         }
@@ -68,15 +71,16 @@ struct Holder: Sendable {
         guard hasFinishedNoneLately, let client = stall.consumer.client,
             let connection = facts.observed.connections[client.connection], let age = facts.age(of: connection.info)
         else { return nil }
+        // The finished jobs took up the time from connecting until the current job began.
         return Habit.jobMargin * (age - stall.seconds) / Double(finishedJobs)
     }
 }
 
 /// One consumer has taken the backlog, and needs minutes for it, while the others have nothing to do.
 struct Hoard: Sendable {
-    /// Fewer messages than this are an ordinary prefetch.
+    /// The minimum number of held messages that counts as hoarding. Fewer are an ordinary prefetch.
     private static let minHeld = 50
-    /// It must hold this many times as many messages as the others do on average.
+    /// A hoarding consumer must hold at least this many times as many messages as the average other consumer.
     private static let imbalance = 10
 
     let client: Client?
@@ -94,6 +98,7 @@ struct Hoard: Sendable {
         acksPerSecond = channel.map(\.settled).rate(over: facts.patience)
 
         guard acksPerSecond > 0 else { return nil }
+        // A hoard that is already known need not pass the remaining checks again.
         guard !wasHoarding else { return }
         // The consumer's prefetch is not checked, because a large limit has the same effect as no limit. A backlog that
         // the consumer will finish soon is not worth an alarm.
@@ -102,7 +107,8 @@ struct Hoard: Sendable {
         guard takesLong, hasHeldThem else { return nil }
     }
 
-    /// The channels of consumers that hold most of a backlog. Only their past shows how fast they work.
+    /// The names of the channels whose consumers hold most of a backlog. Their histories must be fetched to learn how
+    /// fast they work.
     static func channelsInDoubt(_ facts: Facts) -> [String] {
         facts.queues.compactMap { suspect(in: $0)?.consumer.info.channelDetails?.name }
     }
@@ -125,7 +131,9 @@ extension QueueFacts {
     var usualHold: Seconds { ([history] + consumers.compactMap(\.channel)).map(\.usualHold).max() ?? 0 }
 
     /// The consumer whose channel holds the most messages.
-    var busiestConsumer: Consumer? { consumers.max { $0.channel?.last?.unacked ?? 0 < $1.channel?.last?.unacked ?? 0 } }
+    var busiestConsumer: Consumer? {
+        consumers.max { ($0.channel?.last?.unacked ?? 0) < ($1.channel?.last?.unacked ?? 0) }
+    }
 
     /// Whether its consumers keep taking new jobs at once and have not finished any yet, so that their pace is unknown.
     var isOnFirstJobs: Bool {

@@ -1,7 +1,7 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// Dead letters wait for a person, and no more are arriving.
+/// A dead-letter queue holds messages that someone should look at, but no more are arriving.
 struct OldDeadLetters: ProblemRule {
     static let kind = Problem.Kind.oldDeadLetters
     static let layer = Layer.symptom(.waiting)

@@ -18,11 +18,10 @@ struct OpenTransaction: ProblemRule {
                 facts.hasCounters
             else { return nil }
             let openFor = openTime(counts, of: channel)
-            // The age of a transaction that grows steadily can be estimated from its size and its rate.
-            let growsSteadily = openFor >= facts.lag && counts.growth(over: openFor) != nil
-            let estimatedAge = growsSteadily ? Double(counts.last ?? 0) / counts.rate(over: openFor) : 0
+            let isOld = age(of: counts, openFor: openFor, facts) >= facts.periods.trend
+            // A transaction that is already reported stays reported until it is committed or rolled back.
             let isStillOpen = openFor > 0 && facts.isOpen(kind, client.object)
-            guard max(openFor, estimatedAge) >= facts.periods.trend || isStillOpen else { return nil }
+            guard isOld || isStillOpen else { return nil }
             return Self(
                 client: client, publishes: channel.info.messagesUncommitted.asCount,
                 acks: channel.info.acksUncommitted.asCount
@@ -31,7 +30,17 @@ struct OpenTransaction: ProblemRule {
         }
     }
 
-    /// The transactions that have been open ever since their channels were first listed.
+    /// Estimates a transaction's age. It is at least `openFor`, the time for which it has been seen without a commit.
+    private static func age(of uncommitted: Timeline<Int>, openFor: Seconds, _ facts: Facts) -> Seconds {
+        let growsSteadily = openFor >= facts.lag && uncommitted.growth(over: openFor) != nil
+        guard growsSteadily else { return openFor }
+        // The transaction may have begun before it was first seen. Work out how long it took to reach its current size.
+        let secondsToReachSize = Double(uncommitted.last ?? 0) / uncommitted.rate(over: openFor)
+        return max(openFor, secondsToReachSize)
+    }
+
+    /// The clients that need more readings before this rule can decide: their transactions have been open since the
+    /// first reading, so their age is unknown.
     static func doubts(in facts: Facts) -> [Doubt] {
         guard facts.hasCounters else { return [] }
         return facts.observed.uncommitted.compactMap { name, counts in

@@ -3,13 +3,14 @@ import WarrenManagementModel
 /// Messages are ready, and the queue has made no progress for longer than it usually pauses. Polling, or connecting
 /// from time to time, counts as progress. A redelivery does not.
 struct Standstill: Sendable {
-    /// A deployment may interrupt the work for this long.
+    /// The minimum time without progress that counts as a standstill. A deployment may interrupt work for this long.
     static let minTime: Seconds = 90
     /// The pause allowed for a polling client whose schedule is not known yet. Five minutes is a common interval.
     private static let firstPollingPause: Seconds = 330
 
     let seconds: Seconds
-    /// False for messages that were put aside once, in a queue that never had a consumer.
+    /// Whether the standstill deserves a warning. It does not if the queue never had a consumer and receives nothing
+    /// new, because its messages were probably parked there on purpose.
     let isAlarm: Bool
     /// The queue's count of redeliveries when the standstill began.
     private let redeliveredBefore: Int
@@ -60,15 +61,16 @@ struct Standstill: Sendable {
     /// For how long messages have been ready without any progress, and how long such a pause usually is.
     private static func idleTime(of queue: QueueFacts, progress: Timeline<Int>) -> (seconds: Seconds, usual: Seconds) {
         let readyFor = queue.ready.duration { $0 > 0 }
-        if let links = queue.facts.consumingLinks[queue.id], links.count >= queue.record.consumerCount ?? 0 {
+        if let links = queue.facts.consumingLinks[queue.id], links.count >= (queue.record.consumerCount ?? 0) {
+            // All consumers are AMQP 1.0 links. The queue's counters omit them, so use the links' own counts.
             let quietTimes = links.map {
                 queue.quietTime(of: $0.history.map(\.deliveryCount), or: queue.total.notFallenFor)
             }
             let upperBound = min(readyFor, queue.consumedFor)
             return (seconds: quietTimes.reduce(upperBound, min), usual: queue.usualUncountedPause)
         }
-        // If nothing can expire, a queue that gets shorter has had a consumer, even an uncounted one. Sampling jitter
-        // can make it look shorter by the number of messages that arrive between two samples.
+        // If messages cannot expire, a queue that gets shorter must have had a consumer, even if no counter shows it.
+        // Ignore a drop of up to `jitter` messages, which sampling alone can cause.
         let canExpire = queue.rules.messageTTL != nil || queue.rules.deadLetterExchange != nil
         let jitter = queue.published.change(over: queue.facts.lag)
         let sinceDrained = canExpire ? .infinity : queue.total.notFallenFor(byMoreThan: jitter)
@@ -134,6 +136,7 @@ extension QueueFacts {
         return record.consumedAt.map { history.end - $0 } ?? .infinity
     }
 
-    /// Whether it dead-letters and has no TTL, as a delay queue for messages with their own expiration does.
+    /// Whether the queue looks like a delay queue for messages with per-message TTLs: it never had a consumer, and has
+    /// a dead-letter exchange but no TTL of its own.
     var mayBeDelayQueue: Bool { !wasConsumed && rules.deadLetterExchange != nil && rules.messageTTL == nil }
 }

@@ -8,7 +8,7 @@ struct StreamLag: ProblemRule {
     static let layer = Layer.symptom(.waiting)
     static let needs = [Source.streamReaders]
 
-    /// A smaller lag than this is normal, because a reader is always about one chunk behind.
+    /// The minimum lag, in messages, that is reported. A reader is normally about one chunk behind.
     private static let minLag = 100
     /// The stream's message count may have been sampled up to this much earlier than the reader's lag.
     private static let countAge: Seconds = 15
@@ -16,7 +16,7 @@ struct StreamLag: ProblemRule {
     let client: Client?
     let lag: Int
     let growthPerSecond: Double
-    /// The messages that the stream still has.
+    /// The number of messages that the stream still holds; nil if it is not known.
     let retained: Int?
 
     static func find(in facts: Facts) -> [Detection] {
@@ -48,6 +48,7 @@ struct StreamLag: ProblemRule {
         return windows.contains { window in
             let growth = offsetUnchangedFor >= window ? lags.change(over: window) : lags.growth(over: window)
             guard let growth, growth > 0 else { return false }
+            // At this rate, building up the current lag takes `lag * window / growth` seconds.
             let hasGrownForLong = Double(lags.last ?? 0) * window > Double(growth) * facts.periods.trend
             return window >= facts.periods.trend || hasGrownForLong
         }

@@ -7,8 +7,8 @@ struct WorkWaits: ProblemRule {
     static let layer = Layer.symptom(.waiting)
 
     let standstill: Standstill?
-    /// The consumers that finish nothing. Those that use AMQP 0-9-1 come first, in the order of their stalls, longest
-    /// first.
+    /// The consumers that hold messages and finish none. AMQP 0-9-1 consumers come first, starting with the one that
+    /// has been stalled longest.
     let holders: [Holder]
     let backlog: BacklogGrowth?
     let unacked: UnackedSurplus?
@@ -52,13 +52,14 @@ struct WorkWaits: ProblemRule {
     /// For how long dead letters have been stuck in the queue; nil if they are not stuck. A few dead letters are always
     /// in transit, so they count as stuck only if their number has stopped falling.
     private static func keptBackTime(of queue: QueueFacts) -> Seconds? {
-        guard queue.record.info?.messagesDeadLettered ?? 0 > 0 else { return nil }
+        guard (queue.record.info?.messagesDeadLettered ?? 0) > 0 else { return nil }
         let keptBackCount = queue.history.map(\.keptBack)
         let stuckFor = min(keptBackCount.notFallenFor, keptBackCount.duration { $0 > 0 })
         return stuckFor >= queue.facts.periods.recent ? stuckFor : nil
     }
 
-    /// For how long each sign has lasted, and what it shows.
+    /// The signs that are present. Each has its duration, and a function that describes it given the formatted
+    /// duration.
     private var signs: [(seconds: Seconds, words: (_ age: String) -> String)] {
         let all: [(Seconds?, (String) -> String)] = [
             (standstill?.seconds, { "no message has been finished for \($0)" }),
