@@ -7,7 +7,8 @@ package struct BrokerSnapshot: Sendable {
     package var source: String
     /// The product and its version, which determine defaults such as the delivery limit.
     var broker: EndpointCapabilities
-    /// False for a file, which has no clients, messages and nodes.
+    /// Whether the snapshot was read from a running broker. False for a definitions file, which has no clients,
+    /// messages or nodes.
     var isLive = true
     var queues: [QueueInfo] = []
     var exchanges: [ExchangeInfo] = []
@@ -19,7 +20,8 @@ package struct BrokerSnapshot: Sendable {
     var channels: [ChannelInfo] = []
     var nodes: [NodeInfo] = []
     var forwarders = Forwarders()
-    /// The parts of the broker that could not be read, in sentences. With a gap the broker gets no grade.
+    /// Sentences that describe the parts of the broker that could not be read. If there are any, the broker gets no
+    /// grade.
     var gaps: [String] = []
     /// The policies of a file that could not be matched to its queues and exchanges.
     var ignoredPolicies: [(policy: PolicyInfo, cause: String)] = []

@@ -34,7 +34,7 @@ package struct Finding: Hashable, Sendable {
         /// Its vhost and name. A node has no vhost.
         package let id: ObjectID
 
-        /// "queue orders".
+        /// The kind and the name of the object, such as "queue orders".
         package var title: String { kind.title(id.name) }
     }
 }
@@ -66,7 +66,7 @@ package struct Path: Hashable, Sendable {
         /// Whether the messages are lost here.
         package var isWeak = false
 
-        /// "queue orders".
+        /// The kind and the name of the step, such as "queue orders".
         package var title: String { kind.title(name) }
 
         init(_ kind: Kind, _ name: String, via: String = "", isWeak: Bool = false) {
@@ -77,7 +77,7 @@ package struct Path: Hashable, Sendable {
         }
     }
 
-    /// The sign before the weak step.
+    /// The symbol that ``drawing`` puts before the step at which messages are lost.
     package static let mark = "×"
 
     /// The steps, in the order in which messages pass through them.

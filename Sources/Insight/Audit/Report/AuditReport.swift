@@ -11,9 +11,9 @@ package struct AuditReport: Sendable {
     package let source: String
     /// The broker's product and version. For a file, this is the version whose defaults were assumed.
     package let product: String
-    /// False for a file of definitions.
+    /// Whether a running broker was audited, rather than a definitions file.
     package let isLive: Bool
-    /// The most severe first, then by rule, vhost and name.
+    /// The findings, sorted with the most severe first, and then by rule, vhost and name.
     package let findings: [Finding]
     /// The number of findings that the ignore list has hidden. They lower no grade.
     package let ignored: Int

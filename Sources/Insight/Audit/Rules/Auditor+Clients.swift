@@ -60,7 +60,7 @@ extension Auditor {
         if vhostsWithDelayedExchange.contains(vhost) { return "delayed messages" }
         // RabbitMQ 3.10.8 counts direct replies as dropped, but 4.3.6 does not. Only a client that also consumes can be
         // sending replies.
-        let mayReply = !snapshot.broker.isAtLeast(4, 3) && channels.contains { $0.consumerCount ?? 0 > 0 }
+        let mayReply = !snapshot.broker.isAtLeast(4, 3) && channels.contains { ($0.consumerCount ?? 0) > 0 }
         return mayReply ? "direct replies" : nil
     }
 

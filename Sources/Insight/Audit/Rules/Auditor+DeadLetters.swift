@@ -81,25 +81,29 @@ extension Auditor {
     private func unroutableFinding(_ route: DeadLetterRoute, _ exchange: ObjectID, of queue: AuditedQueue) -> Finding {
         let (severity, words) = fate(in: queue)
         let type = routing.exchanges[exchange]?.type
-        let catchAllKey = type == "topic" ? "#" : nil
-        let bindingKey = type == "fanout" ? "" : route.key ?? catchAllKey
-        let via = type == "fanout" ? "" : route.key ?? ""
+        // A fanout exchange ignores the routing key, so the finding does not mention it.
+        let key = type == "fanout" ? "" : route.key
+        let via = key ?? ""
+        let steps = [step(to: exchange.name), Path.Step(.end, "no queue", via: via, isWeak: true)]
         let isDefaultExchange = exchange.name.isEmpty
-        // A missing queue is not declared here, because its client's own declaration could then be refused.
+        if isDefaultExchange {
+            // No fix declares the missing queue, because its client's own declaration could then be refused.
+            return finding(
+                .deadLetterUnroutable, severity, queue, behind: steps,
+                loss: "\(words): " + "there is no queue \(via).",
+                remedy: "Declare that queue, or set dead-letter-routing-key to the name of another one.")
+        }
         func changes() -> [FixStep] {
-            guard !isDefaultExchange, let bindingKey else { return [] }
+            // If the routing key is unknown, only a topic exchange has a binding key that is sure to match it.
+            let catchAllKey = type == "topic" ? "#" : nil
+            guard let bindingKey = key ?? catchAllKey else { return [] }
             return addingSafeQueue(named: queue.name + ".dead-letters", behind: exchange, key: bindingKey)
         }
         return finding(
-            .deadLetterUnroutable, severity, queue,
-            behind: [step(to: exchange.name), Path.Step(.end, "no queue", via: via, isWeak: true)],
+            .deadLetterUnroutable, severity, queue, behind: steps,
             loss: "\(words): "
-                + (isDefaultExchange
-                    ? "there is no queue \(via)."
-                    : "\(exchange.name) has no binding to a queue\(via.isEmpty ? "" : " for the key \(via)")."),
-            remedy: isDefaultExchange
-                ? "Declare that queue, or set dead-letter-routing-key to the name of another one."
-                : "Bind a queue to \(exchange.name)\(via.isEmpty ? "" : " with that key").",
+                + "\(exchange.name) has no binding to a queue\(via.isEmpty ? "" : " for the key \(via)").",
+            remedy: "Bind a queue to \(exchange.name)\(via.isEmpty ? "" : " with that key").",
             changes: changes())
     }
 
@@ -168,7 +172,8 @@ extension Auditor {
             remedy: "Make \(target.name) as safe as this queue, with no length limit.")
     }
 
-    /// When `target` loses dead letters that were safe in `source`, such as "is full"; nil if it is as safe.
+    /// Describes the event in which `target` loses dead letters that were safe in `source`, such as "is full". Returns
+    /// nil if `target` is as safe as `source`.
     private func weakness(of target: AuditedQueue, comparedWith source: AuditedQueue, findings: [QueueID: [Finding]])
         -> String?
     {

@@ -39,6 +39,8 @@ extension Auditor {
         let info = exchange.info
         guard exchange.alternate == nil, reachableQueues(from: info.id, key: nil) == [] else { return nil }
         let isUsed = trafficShowsLoss(at: info)
+        // The standard `amq.*` exchanges and internal exchanges are often left unbound, so they are reported only if
+        // messages are being lost there.
         let isExempt = info.name.hasPrefix("amq.") || info.internal == true
         guard isUsed || !isExempt else { return nil }
         return finding(
@@ -82,15 +84,21 @@ extension Auditor {
         let id = ObjectID(vhost: info.vhost, name: name)
         let exists = routing.hasExchange(id)
         guard !exists || reachableQueues(from: id, key: nil) == [] else { return nil }
-        let absence = snapshot.isLive ? "does not exist" : "is not in the file"
-        let reason = exists ? "leads to no queue" : absence
+        var steps = [Path.Step(.exchange, name, via: "unroutable", isWeak: !exists)]
+        let reason: String
+        let remedy: String
+        if exists {
+            steps.append(Path.Step(.end, "no queue", isWeak: true))
+            reason = "leads to no queue"
+            remedy = "Bind a queue to \(name)."
+        } else {
+            reason = snapshot.isLive ? "does not exist" : "is not in the file"
+            remedy = "Declare \(name) and bind a queue to it."
+        }
         return finding(
-            .brokenAlternate, .warning, info,
-            behind: [Path.Step(.exchange, name, via: "unroutable", isWeak: !exists)]
-                + (exists ? [Path.Step(.end, "no queue", isWeak: true)] : []),
+            .brokenAlternate, .warning, info, behind: steps,
             loss: "A message that matches no binding is dropped: the alternate exchange \(name) \(reason).",
-            remedy: exists ? "Bind a queue to \(name)." : "Declare \(name) and bind a queue to it.",
-            changes: repairingAlternate(id, exists: exists))
+            remedy: remedy, changes: repairingAlternate(id, exists: exists))
     }
 
     /// The steps that make an alternate exchange lead to a queue; empty if no binding would match every message.

@@ -50,6 +50,7 @@ extension Auditor {
         }
         // A shovel declares its queue when it connects, so a missing queue matters only if it is already connected.
         guard shovel.isConnected == true else { return nil }
+        // A shovel with the `local` protocol keeps the messages that it cannot deliver. The others drop them.
         let holdsMessages = shovel.destinationProtocol == "local"
         return finding(
             .shovelWithoutTarget, holdsMessages ? .warning : .critical, shovel,

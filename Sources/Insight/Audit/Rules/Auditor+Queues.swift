@@ -74,25 +74,32 @@ extension Auditor {
     private func dropHeadFinding(for queue: AuditedQueue, holdsDeadLetters: Bool) -> Finding? {
         guard queue.dropsHead else { return nil }
         let limits = [queue.maxLength?.counting("message"), queue.maxBytes?.counting("byte")].compactMap { $0 }
-        // In a classic queue the argument wins, so no policy can change its overflow behaviour.
-        let hasFixedOverflow = queue.kind == .classic && queue.hasArgument("overflow")
-        let changes =
-            hasFixedOverflow || deadLetterConflict(of: queue) != nil
-            ? addingDeadLetters(to: queue) : addingPolicySettings(["overflow": "reject-publish"], to: queue)
+        var loss =
+            "Beyond \(limits.joined(separator: " or ")) the oldest messages are dropped, although they "
+            + "were confirmed."
+        if hasPriorities(queue) { loss += " If messages have priorities, the most urgent one is dropped first." }
         // Dropping by default surprises people, but an explicit `drop-head` is intended, so it is only a note.
         let severity: Severity = queue.overflow == "drop-head" ? .note : .warning
-        return finding(
-            .dropHead, severity, queue,
-            loss: "Beyond \(limits.joined(separator: " or ")) the oldest messages are dropped, although they "
-                + "were confirmed."
-                + (hasPriorities(queue)
-                    ? " If messages have priorities, the most urgent one is dropped first." : ""),
+
+        let remedy: String
+        let changes: [FixStep]
+        if holdsDeadLetters {
             // For a dead-letter queue, reject-publish does not help, because most source queues ignore the nack.
-            remedy: holdsDeadLetters
-                ? "Remove the limit: a full queue also loses the dead letters that it refuses."
-                : deadLetterConflict(of: queue)
-                    ?? "Set overflow to reject-publish, so that publishers get a nack, or add a dead-letter exchange.",
-            changes: holdsDeadLetters ? [] : changes)
+            remedy = "Remove the limit: a full queue also loses the dead letters that it refuses."
+            changes = []
+        } else if let conflict = deadLetterConflict(of: queue) {
+            // A policy was meant to give this queue a dead-letter exchange, so the fix applies that exchange.
+            remedy = conflict
+            changes = addingDeadLetters(to: queue)
+        } else {
+            remedy = "Set overflow to reject-publish, so that publishers get a nack, or add a dead-letter exchange."
+            // In a classic queue, `x-overflow` overrides any policy, so the only fix is a dead-letter exchange.
+            let hasFixedOverflow = queue.kind == .classic && queue.hasArgument("overflow")
+            changes =
+                hasFixedOverflow
+                ? addingDeadLetters(to: queue) : addingPolicySettings(["overflow": "reject-publish"], to: queue)
+        }
+        return finding(.dropHead, severity, queue, loss: loss, remedy: remedy, changes: changes)
     }
 
     private func messageExpiryFinding(for queue: AuditedQueue) -> Finding? {
@@ -138,15 +145,21 @@ extension Auditor {
                 changes: addingDeadLetters(to: queue))
         }
         let overLimitLoss = lossOnArrival(from: sources, overLimit: limit)
+        let loss = overLimitLoss ?? "A dead letter \(fate)"
+        // The default limit is only a note, unless dead letters already exceed it when they arrive.
+        let severity: Severity = isDefault && overLimitLoss == nil ? .note : .warning
         // This is itself a dead-letter queue, so suggest lifting its limit rather than adding yet another such queue.
-        let canLift = snapshot.broker.product == .warren || snapshot.broker.isRabbitMQ4
+        let supportsUnlimited = snapshot.broker.product == .warren || snapshot.broker.isRabbitMQ4
+        guard supportsUnlimited else {
+            return finding(.deliveryLimit, severity, queue, loss: loss, remedy: "Remove its delivery limit.")
+        }
+        // A policy cannot lift a limit that is an argument of the queue.
+        let changes =
+            queue.hasArgument("delivery-limit")
+            ? [] : addingPolicySettings(["delivery-limit": .integer(liftedDeliveryLimit)], to: queue)
         return finding(
-            .deliveryLimit, isDefault && overLimitLoss == nil ? .note : .warning, queue,
-            loss: overLimitLoss ?? "A dead letter \(fate)",
-            remedy: canLift
-                ? "Set its delivery limit to \(liftedDeliveryLimit) (unlimited)." : "Remove its delivery limit.",
-            changes: canLift && !queue.hasArgument("delivery-limit")
-                ? addingPolicySettings(["delivery-limit": .integer(liftedDeliveryLimit)], to: queue) : [])
+            .deliveryLimit, severity, queue, loss: loss,
+            remedy: "Set its delivery limit to \(liftedDeliveryLimit) (unlimited).", changes: changes)
     }
 
     /// Describes the loss if dead letters from one of the `sources` arrive already over the delivery limit.
@@ -165,7 +178,8 @@ extension Auditor {
         deadLetterPolicies.matching(queue.id, PolicySubject(queueType: QueueType(rawValue: queue.kind.rawValue)))
     }
 
-    /// For a queue without a dead-letter exchange: why a policy that matches it and sets one does not apply.
+    /// Explains why a queue has no dead-letter exchange although a policy that sets one matches it, and how to fix
+    /// that. Returns nil if there is no such policy.
     func deadLetterConflict(of queue: AuditedQueue) -> String? {
         guard let ignoredPolicy = deadLetterPolicy(of: queue),
             let completePolicy = snapshot.policies.first(where: { $0.id == ignoredPolicy.id && !$0.isOperator })

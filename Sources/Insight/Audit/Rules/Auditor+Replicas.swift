@@ -35,6 +35,7 @@ extension Auditor {
         let growthAdvice =
             "Give it three members on three nodes (rabbitmq-\(queue.kind == .quorum ? "queues add_member" : "streams add_replica"))."
         if memberCount == 1 {
+            // On a single node, a queue cannot have more than one member.
             guard nodes.count != 1 else { return nil }
             return finding(
                 .oneMember, .warning, queue,
@@ -71,7 +72,8 @@ extension Auditor {
     }
 
     private func mirrorFindings(for queue: AuditedQueue) -> [Finding] {
-        // A file may be imported into a release that has mirrors.
+        // The mirroring policies of a definitions file always count, because the file may be imported into a release
+        // that supports mirrored queues.
         let mayMirror = snapshot.broker.mirrorsQueues || !snapshot.isLive
         let hasPolicy = queue.policy["ha-mode"] != nil && mayMirror
         var findings = [singleCopyFinding(for: queue)]
@@ -83,6 +85,7 @@ extension Auditor {
 
     private func singleCopyFinding(for queue: AuditedQueue) -> Finding? {
         let mirrors = queue.info.mirrors ?? []
+        // A single node has no place for a second copy, and an auto-delete queue cannot become a quorum queue.
         guard mirrors.isEmpty, nodes.count > 1, queue.info.autoDelete != true else { return nil }
         return finding(
             .singleCopy, .warning, queue,
@@ -142,7 +145,7 @@ extension Auditor {
 
     /// A finding if there are at least three quorum queues, and one node leads all of them.
     var leaderFindings: [Finding] {
-        let replicatedQueues = queues.filter { $0.kind == .quorum && $0.info.online?.count ?? 0 >= Self.safeMembers }
+        let replicatedQueues = queues.filter { $0.kind == .quorum && ($0.info.online?.count ?? 0) >= Self.safeMembers }
         guard replicatedQueues.count >= Self.safeMembers, let node = replicatedQueues[0].info.leader,
             replicatedQueues.allSatisfy({ $0.info.leader == node })
         else { return [] }

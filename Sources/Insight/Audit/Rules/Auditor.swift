@@ -12,7 +12,7 @@ struct Auditor {
     /// The queues that are audited.
     let queues: [AuditedQueue]
     let queuesByID: [QueueID: AuditedQueue]
-    /// The other queues: exclusive ones, and those of plugins.
+    /// The queues that are not audited: exclusive queues, and queues of a type that a plugin provides.
     private let unaudited: Set<QueueID>
     let consumers: [QueueID: [ConsumerInfo]]
     /// The channels whose consumers share one prefetch.
@@ -38,7 +38,7 @@ struct Auditor {
         unaudited = Set(snapshot.queues.map(\.id)).subtracting(queuesByID.keys)
         consumers = Dictionary(grouping: snapshot.consumers ?? []) { $0.queue ?? QueueID(vhost: "", name: "") }
         vhostsWithDelayedExchange = Set(snapshot.exchanges.filter { $0.type == "x-delayed-message" }.map(\.vhost))
-        channelsWithGlobalPrefetch = Set(snapshot.channels.filter { $0.globalPrefetchCount ?? 0 > 0 }.map(\.name))
+        channelsWithGlobalPrefetch = Set(snapshot.channels.filter { ($0.globalPrefetchCount ?? 0) > 0 }.map(\.name))
         let mentionedNodes = snapshot.queues.lazy.flatMap {
             ($0.members ?? []) + ($0.mirrors ?? []) + [$0.node].compactMap { $0 }
         }

@@ -47,7 +47,7 @@ extension UpgradeChecklist {
 }
 
 extension UpgradeChecklist.Item {
-    /// "queue orders in vhost shop", with the detail.
+    /// The item in one line: its object, such as "queue orders in vhost shop", followed by its detail, if any.
     package var words: String {
         let title =
             kind == .connection

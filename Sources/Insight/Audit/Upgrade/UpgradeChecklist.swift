@@ -50,13 +50,13 @@ package struct UpgradeChecklist: Sendable {
     package let steps: [Release]
     /// The items in the order in which to fix them.
     package var items: [Item] = []
-    /// What could not be read, in sentences. With a gap the upgrade is never called safe.
+    /// Sentences that describe what could not be read. If there are any, the upgrade is never reported as safe.
     package let gaps: [String]
     /// Instructions for checks that the user must make, because the management API does not show the answer.
     package private(set) var manualChecks: [String] = []
     /// Whether the broker is Warren's own, whose users migrate to RabbitMQ instead of upgrading in place.
     let isMove: Bool
-    /// False for a definitions file.
+    /// Whether a running broker was checked, rather than a definitions file.
     private let isLive: Bool
 
     /// Checks a broker for the next step of its upgrade to `goal`.
@@ -94,7 +94,7 @@ package struct UpgradeChecklist: Sendable {
         if brokerSnapshot.isLive { manualChecks.append("Check the clients that are not connected now.") }
     }
 
-    /// "RabbitMQ 3.13.7 → 4.2".
+    /// The heading that names the next step of the upgrade, such as "RabbitMQ 3.13.7 → 4.2".
     package var title: String { steps.first.map { "\(product) → \(isMove ? "RabbitMQ " : "")\($0)" } ?? product }
 
     /// A note that explains the checklist's scope; nil for an ordinary upgrade that reaches the goal in one step.

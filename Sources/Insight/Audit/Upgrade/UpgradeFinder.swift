@@ -6,11 +6,11 @@ import WarrenTopology
 struct UpgradeFinder {
     typealias Item = UpgradeChecklist.Item
 
-    /// RabbitMQ 4.1 refuses a smaller `frame_max`, in bytes (release notes of 4.1.0).
+    /// The smallest `frame_max` that RabbitMQ 4.1 accepts, in bytes (release notes of 4.1.0).
     private static let minFrameMax = 8192
     /// RabbitMQ 3.12 can be reached only from this patch release of 3.11 or a later one.
     private static let minPatchOf311 = 18
-    /// RabbitMQ 4.3.5 refuses a topic binding with more `#` wildcards.
+    /// The maximum number of `#` wildcards that RabbitMQ 4.3.5 accepts in the key of a topic binding.
     private static let maxTopicWildcards = 2
 
     private let snapshot: UpgradeSnapshot
@@ -49,7 +49,8 @@ struct UpgradeFinder {
         case .requiredFlag, .stableFlag: return flags.filter { $0.rule == rule }
         case .globalQoS: return globalQoS
         case .mirroringPolicy, .mirroringKeys:
-            // Both rules are about the same policies, but a single node still starts with them.
+            // Both rules report policies with `ha-mode`, and only one of them applies. Such a policy stops a RabbitMQ 4
+            // node from joining its cluster, but a single node still starts, so it gets the milder rule.
             let isSingleNode = auditor.nodes.count == 1 && brokerSnapshot.broker.product == .rabbitMQ
             let applicableRule: UpgradeRule = isSingleNode ? .mirroringKeys : .mirroringPolicy
             guard rules.contains(.mirroringPolicy), rule == applicableRule else { return [] }

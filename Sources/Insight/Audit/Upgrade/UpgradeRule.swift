@@ -18,7 +18,7 @@ package enum UpgradeRule: String, CaseIterable, Sendable {
     case deliveryLimit = "delivery-limit"
     case ramNode = "ram-node"
 
-    /// What happens if it is ignored.
+    /// What happens if the broker is upgraded without fixing what a rule has found.
     package enum Impact: String, Sendable {
         case node = "a node will not start"
         case client = "a client will break"

@@ -2,7 +2,7 @@ package import WarrenManagementModel
 
 /// A node with its state. Times are milliseconds on the clock of its ``ClusterLog``.
 package struct ClusterNode: Hashable, Sendable, Codable {
-    /// Such as `rabbit@mq-1`.
+    /// The node's full name, such as `rabbit@mq-1`.
     package var name: String
     /// Whether the node is running, and if not, why not.
     package var state: NodeState
@@ -76,7 +76,8 @@ package struct Cluster: Hashable, Sendable, Codable {
 
     package subscript(name: String) -> ClusterNode? { nodes.first { $0.name == name } }
 
-    /// Whether it is known that no more than half of the nodes serve. The metadata store needs more.
+    /// Whether at least half of the nodes are known to be unavailable. The metadata store then stops, because it needs
+    /// a majority.
     package var lacksMajority: Bool { hasAllNodes && !nodes.isEmpty && nodes.count(where: \.isAway) * 2 >= nodes.count }
 
     /// Whether the state of some node is not known.
@@ -93,8 +94,10 @@ package struct Cluster: Hashable, Sendable, Codable {
     package var sides: [[String]] {
         func isApart(_ node: ClusterNode) -> Bool { node.state == .cutOff || node.state == .minority }
         func canReach(_ one: ClusterNode, _ other: ClusterNode) -> Bool {
+            // Unless each node is polled, the cut links are the only evidence.
             guard isAsked else { return !cutLinks.contains { Set($0.between) == [one.name, other.name] } }
             guard isApart(one) == isApart(other) else { return false }
+            // Nodes of the majority reach each other. Two separated nodes do too, unless the first reports otherwise.
             return !isApart(one) || contacts[one.name]?.reaches[other.name] != false
         }
         // If only one observer reports that a node is apart, the link between those two may merely be cut.

@@ -26,7 +26,7 @@ extension ClusterLog {
         let repeatFrom = earlierEnd.map { $0 - Self.repeatedBuckets * ConfirmTrack.width }
         // Start after the last bucket that is unrecorded, or that is too old to be repeated.
         let lastSkipped = track.buckets.indices.last {
-            track.buckets[$0] == nil || track.time(of: $0) < repeatFrom ?? -.infinity
+            track.buckets[$0] == nil || track.time(of: $0) < (repeatFrom ?? -.infinity)
         }
         let firstBucket = lastSkipped.map { $0 + 1 } ?? 0
         queueExcerpt.start = track.time(of: firstBucket)

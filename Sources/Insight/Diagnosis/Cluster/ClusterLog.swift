@@ -36,10 +36,11 @@ package struct ClusterLog: Hashable, Sendable {
         package var track: ConfirmTrack?
         /// The leaders seen, with the time from which each was seen.
         package var leaders: [Leadership] = []
-        /// See ``ClusterTimeline/Queue/leaderlessAt``.
+        /// When a poll last showed the queue without a leader; 0 if none has. See
+        /// ``ClusterTimeline/Queue/leaderlessAt``.
         package var leaderlessAt: Double?
         /// The time of the first confirm that arrived after `track` was full and stopped recording; see
-        /// ``ClusterLog/follow(_:)``.
+        /// ``ClusterLog/catchUp(with:)``.
         var recoveredAt: Double?
 
         /// Whether several nodes hold the queue's contents.
@@ -57,7 +58,8 @@ package struct ClusterLog: Hashable, Sendable {
         }
     }
 
-    /// The leader of a queue from a time on; nil for no leader.
+    /// One entry in the history of a queue's leaders: the time from which a node was the leader. `leader` is nil if the
+    /// queue had none.
     package struct Leadership: Hashable, Sendable {
         package var from: Double
         package var leader: String?
@@ -75,7 +77,7 @@ package struct ClusterLog: Hashable, Sendable {
     package private(set) var events: [ClusterTimeline.Event] = []
     /// Whether old events have had to make room for new ones.
     package private(set) var hasDroppedEvents = false
-    /// The counts of Warren's own clients; nil if none run.
+    /// The message counts of the test clients that Warren runs against the cluster; nil if none are running.
     package var clients: ClusterTimeline.Clients?
     /// The precision of the times, milliseconds: the width of a bucket, or the polling interval.
     package var precision = Double(ClusterTimeline.bucketMilliseconds)
@@ -194,7 +196,7 @@ package struct ClusterLog: Hashable, Sendable {
     /// Adds a leader to the queue's history, unless it is already the latest one.
     private func recordLeader(_ leader: String?, of queue: inout Queue) {
         if queue.leaders.isEmpty || queue.leaders.last?.leader != leader {
-            // Two answers with the same time: the later one is right.
+            // If two answers have the same time, keep only the leader from the one that arrived later.
             if queue.leaders.last?.from == now { queue.leaders.removeLast() }
             queue.leaders.append(Leadership(from: now, leader: leader))
             if queue.leaders.count > Self.maxLeaders { queue.leaders.removeFirst() }

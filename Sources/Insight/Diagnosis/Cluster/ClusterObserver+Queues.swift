@@ -24,15 +24,15 @@ extension ClusterObserver {
         var ledAt: Double?
         /// The last known leader, and its term.
         var leader: (node: String, term: Int?)?
-        /// Whether the last event says that it has no leader.
+        /// Whether the last event that was logged for this queue says that it has no leader.
         var isLost = false
         /// How many reports in a row have named no leader.
         var leaderlessReports = 0
-        /// The newest Raft term, when it was last seen, and between which times it began.
+        /// The newest Raft term: its number, when it was last seen, and the time range in which it began, if known.
         var term: (number: Int, seenAt: Double, began: ClosedRange<Double>?)?
     }
 
-    /// How old the leaders in a list of queues may be.
+    /// The maximum age of the leader information in the broker's list of queues.
     private static let listAge: Milliseconds = 10_000
     /// A list that took this long has been stalled, and is ignored.
     private static let maxListDelay: Milliseconds = 10_000
@@ -86,12 +86,16 @@ extension ClusterObserver {
     /// Whether an entry of a list can be trusted. It may be out of date if the list was stalled, or was requested soon
     /// after a change.
     private func isCurrent(_ report: QueueLeadership, requestedAt from: Double, replacing queue: WatchedQueue) -> Bool {
-        let relevantNodes = cluster.nodes.filter { report.leader == nil || $0.name == report.leader }
-        let followsNodeChange = relevantNodes.compactMap(\.since).contains { from - $0 <= Self.listAge }
+        // The entry may be up to `listAge` old, and must not replace a report that could be newer.
         let isNewerThanLastReport = from - Self.listAge >= queue.reportedAt.lowerBound
         let wasStalled = log.now - from >= Self.maxListDelay
         guard isNewerThanLastReport, !wasStalled else { return false }
-        return !report.isReplicated || !followsNodeChange
+        guard report.isReplicated else { return true }
+        // If the leader's node has just changed its state, the list may not show the resulting election yet. If the
+        // list names no leader, the same is true of a change of any node.
+        let relevantNodes = cluster.nodes.filter { report.leader == nil || $0.name == report.leader }
+        let followsNodeChange = relevantNodes.compactMap(\.since).contains { from - $0 <= Self.listAge }
+        return !followsNodeChange
     }
 
     /// Records what the members of a watched queue report about themselves. `from` is when the request was sent.
@@ -110,7 +114,9 @@ extension ClusterObserver {
         logCaughtUpNodes(in: report, from: from)
     }
 
-    /// Whether a report of the members comes from a side that can know the leader, and agrees with the node states.
+    /// Whether a report of a queue's members can be used to determine its leader. No node that it shows as unreachable
+    /// may still count as available. It must also reach a majority of the members, unless all the unreachable ones are
+    /// known to be away.
     private func isConclusive(_ members: [ReplicaStatus]) -> Bool {
         let missedNodes = members.filter { NodeSignal.Reach($0).isMiss }.map { cluster[$0.node] }
         let awaitsVerdict = missedNodes.contains { $0?.isAway == false }
@@ -167,7 +173,7 @@ extension ClusterObserver {
     private func status(of queue: WatchedQueue) -> Judgement {
         let report = queue.report
         let nodes = report.members.compactMap { cluster[$0] }
-        let awayNodes = nodes.filter { isAway($0, for: report) }.sorted { $0.since ?? 0 < $1.since ?? 0 }
+        let awayNodes = nodes.filter { isAway($0, for: report) }.sorted { ($0.since ?? 0) < ($1.since ?? 0) }
         let isDown =
             report.needsMajority ? awayNodes.count * 2 >= report.members.count : awayNodes.count == report.members.count
         if isDown, let cause = awayNodes.last {
@@ -184,28 +190,31 @@ extension ClusterObserver {
         guard let home = nodes.first ?? report.leader.map({ ClusterNode(name: $0, state: .running) }),
             home.isServing
         else { return Judgement(status: .unknown) }
-        // If the node has come back since the report, a durable queue is available again, because it is recovered
-        // before the node serves. A transient queue was deleted when the node went down.
-        guard reportedAt < home.since ?? -.infinity else {
-            if report.leader != nil { return Judgement(status: .led(by: home.name), seenAt: reportedAt) }
-            // Wait for a second report without a leader, because the loss of the node may not have been detected
-            // yet.
-            return queue.leaderlessReports > 1
-                ? Judgement(status: .down, seenAt: reportedAt) : Judgement(status: queue.status)
+        let hasReturnedSinceReport = reportedAt < (home.since ?? -.infinity)
+        if hasReturnedSinceReport {
+            // A transient queue was deleted when the node went down.
+            if report.isDurable == false, queue.isLost { return Judgement(status: .unknown) }
+            // A durable queue is available again, because it is recovered before the node serves clients.
+            return Judgement(status: .led(by: home.name), cause: home)
         }
-        return report.isDurable == false && queue.isLost
-            ? Judgement(status: .unknown) : Judgement(status: .led(by: home.name), cause: home)
+        if report.leader != nil { return Judgement(status: .led(by: home.name), seenAt: reportedAt) }
+        // Wait for a second report without a leader, because the loss of the node may not have been detected yet.
+        guard queue.leaderlessReports > 1 else { return Judgement(status: queue.status) }
+        return Judgement(status: .down, seenAt: reportedAt)
     }
 
     /// The status of a replicated queue that has enough members left to have a leader.
     private func status(ofReplicated queue: WatchedQueue, on nodes: [ClusterNode]) -> Judgement {
         let report = queue.report
         let reportedAt = queue.reportedAt.lowerBound
+        // The leader is unknown if the report is from before contact was lost, or if a member's node is in a minority,
+        // because the other side may then have elected a leader.
         guard queue.reportedAt.upperBound > observationLostAt, !nodes.contains(where: { $0.state == .minority }) else {
             return Judgement(status: .unknown)
         }
         guard let leader = report.leader else {
-            // A transfer of leadership between two running nodes is not a loss.
+            // While all members run, a single report without a leader may only show a transfer of leadership, so keep
+            // the status until a second one arrives.
             let hasAwayMember = nodes.contains { isAway($0, for: report) }
             if !queue.isLost, !hasAwayMember, queue.leaderlessReports < 2 { return Judgement(status: queue.status) }
             return Judgement(status: .electing, seenAt: report.replicas.isEmpty ? nil : reportedAt)

@@ -7,11 +7,13 @@ import WarrenManagementModel
 package struct ClusterObserver: Sendable {
     /// How long a state may go without evidence before it is unknown. Grows with ``nodeListInterval``.
     private static let lifetime: Milliseconds = 20_000
-    /// Added to the lifetime while lists are stalled, because a report then takes up to 24 s.
+    /// The extra time that is added to ``lifetime`` while the broker's lists are stalled by a silent node, because a
+    /// report then takes up to 24 s.
     private static let stalledListAllowance: Milliseconds = 8_000
-    /// If no node answers for this long, that time counts as not observed. Grows with ``nodeListInterval``.
+    /// The longest time without an answer from any node before the log records an unobserved period. Twice the
+    /// ``nodeListInterval`` is added to it.
     private static let maxSilence: Milliseconds = 10_000
-    /// A node that is merely slow may take this long to answer.
+    /// The longest response time that is expected of a node that is slow but still running.
     private static let maxDelay: Milliseconds = 5_000
     /// Once a node responds again, its peers report it as either reachable or unreachable within this time.
     private static let rejoinTime: Milliseconds = NodeEvidence.reconnectTime + 2_000
@@ -42,7 +44,7 @@ package struct ClusterObserver: Sendable {
     private(set) var lastSeen: [String: (state: NodeState, at: Double, notedAt: Double)] = [:]
     /// For each node that is not running, when it was last seen running. A node that never was has no entry.
     private(set) var lastRunningAt: [String: Double] = [:]
-    /// When each node was last seen to serve before a time in which nothing was observed.
+    /// For each node, when it was last seen serving clients before the console lost contact with all nodes.
     private var servedUntil: [String: Double] = [:]
     /// When each node started according to its uptime, and when that uptime was requested.
     private var starts: [String: (at: Double, seenAt: Double)] = [:]
@@ -50,7 +52,8 @@ package struct ClusterObserver: Sendable {
     private var cutLinks: [NodeEvidence.Pair: (seenAt: Double, notedAt: Double)] = [:]
     /// The nodes that have just joined, and when. With Mnesia such a node is listed before it has started.
     private var joining: [String: Double] = [:]
-    /// When the last answer came; nil before the first, and while nothing is observed.
+    /// When the last answer from any node arrived. Nil before the first answer, and after the nodes have been silent
+    /// for longer than ``maxSilence``.
     private var heardAt: Double?
     /// The time until which the cluster was certainly observed. It can be before `heardAt`, because a slow response may
     /// contain data from long before it arrived.
@@ -64,13 +67,13 @@ package struct ClusterObserver: Sendable {
 
     package var cluster: Cluster { log.cluster }
 
-    /// Whether the nodes are asked one by one.
+    /// Whether each node is polled individually, in addition to the list of nodes.
     package var isAsked: Bool {
         get { cluster.isAsked }
         set { log.cluster.isAsked = newValue }
     }
 
-    /// When an answer or a state last changed.
+    /// When a node last answered differently than before, or changed its state; nil if neither has happened.
     package var changedAt: Double? { [evidence.changedAt, stateChangedAt].compactMap { $0 }.max() }
 
     /// Whether a list of nodes comes from a node that has left the cluster.
@@ -201,10 +204,14 @@ package struct ClusterObserver: Sendable {
             guard let node = cluster[name], node.isServing else { continue }
             let start = signal.to - Double(uptime)
             guard let previousStart = starts.updateValue((start, signal.from), forKey: name) else { continue }
+            // A computed start time is imprecise. It shows a restart only if it is clearly later than the previous
+            // start time, and not clearly earlier than the previous poll.
             let hasRestarted =
                 start > previousStart.at + Self.startError && start > previousStart.seenAt - Self.maxDelay
             guard hasRestarted else { continue }
             guard !hasLoggedOutage(of: name, startedAt: start, lastSeenAt: previousStart.seenAt) else { continue }
+            // The node was down at some time between `servedAt`, when it was last seen before the restart, and
+            // `backAt`, when it was first seen after it.
             let servedAt = max(previousStart.seenAt, servedUntil[name].flatMap { $0 < start ? $0 : nil } ?? 0)
             let backAt = node.since.flatMap { $0 > start ? $0 : nil } ?? signal.to
             log.append(Event(at: backAt, notBefore: min(servedAt, backAt), kind: .restarted, node: name))
@@ -262,37 +269,46 @@ package struct ClusterObserver: Sendable {
             evidence: "is joining the cluster")
     }
 
-    /// Whether a verdict would change a node's state on evidence from before the last change, which says nothing new.
+    /// Whether a proposed change of a node's state should be ignored, because its evidence is older than what is
+    /// already known. `lastSeenAt` is the time of the latest evidence for the node's last known state.
     private func isOutdated(_ verdict: NodeEvidence.Verdict, on node: ClusterNode, lastSeenAt: Double) -> Bool {
+        // Keeping the state is not a change, and a change to `unknown` makes no claim that could be out of date.
         guard verdict.state != node.state, verdict.state != .unknown else { return false }
-        let predatesState = verdict.seenAt < node.since ?? 0 && node.state != .unknown
-        let predatesLastSighting = verdict.seenAt <= lastSeenAt && node.state != .running
-        return predatesState || predatesLastSighting
+        // Evidence from before the current state began cannot end it, unless that state is merely `unknown`.
+        let stateBeganAt = node.since ?? 0
+        if node.state != .unknown, verdict.seenAt < stateBeganAt { return true }
+        // A running node is exempt from the next test, because the report of its failure may take so long that it is
+        // dated before the last sign of life.
+        if node.state == .running { return false }
+        // Any other state is changed only by evidence that is newer than the latest evidence for it.
+        return verdict.seenAt <= lastSeenAt
     }
 
     /// Why the last known state of a node without new evidence can no longer be trusted; nil while it can.
     private func doubt(about node: ClusterNode, at now: Double) -> String? {
         guard let lastSighting = lastSeen[node.name] else { return nil }
-        if node.isServing, now - lastSighting.notedAt > Self.lifetimeBesideMinority,
+        let timeWithoutEvidence = now - lastSighting.notedAt
+        // A peer has lost its majority since this node was last seen, so this node may have failed.
+        if node.isServing, timeWithoutEvidence > Self.lifetimeBesideMinority,
             let minorityPeer = cluster.nodes.first(where: {
-                $0.state == .minority && $0.since ?? now >= lastSighting.at
+                $0.state == .minority && ($0.since ?? now) >= lastSighting.at
             })
         {
             return "is unreachable from \(minorityPeer.name), which may itself be cut off"
         }
-        if node.isServing, now - lastSighting.notedAt > Self.maxSilence,
+        if node.isServing, timeWithoutEvidence > Self.maxSilence,
             evidence.isMissed(node.name, after: lastSighting.at)
         {
             return "is missed by some of the nodes that were asked"
         }
         let awaitedSince = max(lastSighting.notedAt, evidence.answeringSince(node.name) ?? 0)
-        if [.down, .stopped, .silent].contains(node.state), now - awaitedSince > Self.rejoinTime,
-            evidence.lastSign(of: node.name) > lastSighting.at
-        {
+        let wasUnresponsive = [.down, .stopped, .silent].contains(node.state)
+        let hasHadTimeToRejoin = now - awaitedSince > Self.rejoinTime
+        if wasUnresponsive, hasHadTimeToRejoin, evidence.lastSign(of: node.name) > lastSighting.at {
             return "responds again, but is not yet known to have rejoined its peers"
         }
         let lifetime = Self.lifetime + 2 * nodeListInterval + (cluster.hasHangingLists ? Self.stalledListAllowance : 0)
-        return now - lastSighting.notedAt > lifetime ? "is missing from recent responses" : nil
+        return timeWithoutEvidence > lifetime ? "is missing from recent responses" : nil
     }
 
     /// Applies a verdict to a node, and logs an event if its state changes.
@@ -303,6 +319,7 @@ package struct ClusterObserver: Sendable {
         let lastSighting = lastSeen[old.name]
         let state = verdict.state
         var node = old
+        // A node that stays unknown keeps the original explanation of why it became unknown.
         if state != old.state || state != .unknown {
             node.evidence = verdict.evidence
             node.seenFrom = verdict.seenFrom
@@ -310,6 +327,7 @@ package struct ClusterObserver: Sendable {
         if state != old.state {
             enterState(of: verdict, node: &node)
             if lastSighting == nil, state == .running {
+                // The node was already running when it was first seen, so there is no change to date or to log.
                 node.since = nil
             } else if !isQuiet || old.state != .running {
                 log.append(event(of: node, after: lastSighting?.state ?? .running))
@@ -329,11 +347,14 @@ package struct ClusterObserver: Sendable {
         let wasRunning = (lastSighting?.state ?? .running) == .running
         let stopsRunning = wasRunning && state != .running && state != .unknown
         let lastWellAt = verdict.notBefore.flatMap { $0.isFinite ? $0 : nil }
+        // The change happened after `notBefore`, when the old state was last seen, and no later than `since`.
         var notBefore = stopsRunning ? lastWellAt : lastSighting?.at
         let beginsAfterOldState = verdict.since > (notBefore ?? -.infinity)
         var since = beginsAfterOldState ? verdict.since : max(verdict.seenAt, notBefore ?? 0)
+        // The new state cannot begin in the future, before the old state, or before contact was last lost.
         since = min(log.now, max(since, node.since ?? 0, observationLostAt))
         if stopsRunning { lastRunningAt[node.name] = notBefore }
+        // The node is in the same state as before it became unknown, so no change was seen that could be dated.
         if node.state == .unknown, lastSighting?.state == state { notBefore = nil }
         node.state = state
         node.since = since
@@ -368,6 +389,7 @@ package struct ClusterObserver: Sendable {
                 .nodeDown
             default: .observed
             }
+        // Events for a failed or drained node need no explanation, unless only one peer has reported the failure.
         let restsOnOneObserver = node.seenFrom != nil && node.state != .stopped
         let needsEvidence = restsOnOneObserver || ![.nodeDown, .drained].contains(kind)
         return Event(

@@ -60,8 +60,8 @@ extension ClusterTimeline.Event {
         return [base + uncertainty, text].filter { !$0.isEmpty }.joined(separator: "; ")
     }
 
-    /// An event is dated when it was seen, so this says how much earlier it may have been if the responses were far
-    /// apart.
+    /// A suffix such as " (or up to 5s earlier)". An event is dated when it was seen, but it may have happened at any
+    /// time since the previous response. Empty if that time is short.
     private var uncertainty: String {
         if kind == .observed || at - earliest < Self.minStatedUncertainty { return "" }
         return " (or up to \(Figures.wholeAge(.milliseconds(min(at - earliest, Self.maxUncertainty)))) earlier)"

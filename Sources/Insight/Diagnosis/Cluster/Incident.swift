@@ -14,7 +14,8 @@ package struct Incident: Hashable, Sendable {
     /// end, so its chart begins when the node was last seen serving.
     package var begin: Double { cause.kind == .restarted ? min(earliest, at) : at }
 
-    /// Causes closer than this count as one incident, milliseconds: isolating a node cuts each of its links.
+    /// The maximum time between two failures that count as one incident, in milliseconds. Isolating a node, for
+    /// example, cuts each of its links at almost the same time.
     static let sameCauseSpan = 100.0
     /// A leader or a majority that is lost within this time after an incident is a consequence of that incident,
     /// milliseconds.

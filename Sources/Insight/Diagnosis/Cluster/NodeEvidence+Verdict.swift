@@ -16,7 +16,8 @@ extension NodeEvidence {
         var seenFrom: String?
     }
 
-    /// If two answers are closer together than this, it is not known which one shows the earlier state.
+    /// The minimum time between two answers for their order to be trusted. If they are closer together, either one may
+    /// show the earlier state.
     private static let margin: Milliseconds = 500
     /// How long a node that answers again may take to reach the others.
     static let reconnectTime: Milliseconds = 4_000
@@ -55,7 +56,8 @@ extension NodeEvidence {
     private static let idleLead: Milliseconds = 5_000
     /// A report that shows a cut link or a stalled list counts for this long.
     private static let maxTroubleAge: Milliseconds = 15_000
-    /// With a cut link behind a load balancer, this many prompt lists are needed to show that lists no longer stall.
+    /// The number of node lists that must arrive without delay before lists no longer count as stalled, if a link is
+    /// cut and the requests go through a load balancer.
     private static let minPromptListsViaBalancer = 8
     /// This many of the latest reports are searched for one that came through a load balancer.
     private static let recentReportCount = 12
@@ -80,7 +82,8 @@ extension NodeEvidence {
 
     // MARK: Reading the reports
 
-    /// The reports of one kind since a majority last found a node.
+    /// The reports that came after the last one in which a majority reached the node. `isList` selects node lists or
+    /// reports of queue members.
     private func reports(sinceFinding name: String, isList: Bool) -> [Report] {
         let ofKind = reports.reversed().lazy.filter { $0.isList == isList }
         return ofKind.prefix { !($0.isOfMajority && $0.finds(name)) }.reversed()
@@ -104,15 +107,17 @@ extension NodeEvidence {
         // Behind a load balancer, the two ends of a cut link take turns to miss each other.
         return reports.contains { report in
             report.observer.isEmpty && report.isOfMajority && report.finds(name)
-                && cluster.nodes.contains { $0.isServing && report.misses($0.name) && $0.since ?? 0 < report.from }
+                && cluster.nodes.contains { $0.isServing && report.misses($0.name) && ($0.since ?? 0) < report.from }
         }
     }
 
-    /// The sure misses in one kind of report: node lists, or reports of queue members.
+    /// The reports that show a node as unreachable from a majority; empty if there are too few to be sure. `isList`
+    /// selects node lists or reports of queue members.
     private func sureMisses(of node: ClusterNode, inLists isList: Bool, isInCutLink: Bool) -> [Report] {
         let name = node.name
         let misses = reports(sinceFinding: name, isList: isList).filter { $0.isOfMajority && $0.misses(name) }
         guard let firstMiss = misses.first, let lastMiss = misses.last else { return [] }
+        // A node that is already known to be away needs no further proof.
         if node.isAway { return misses }
         // Ignore misses in member reports if a node list has found the node since, because a single queue member may
         // just be slow.
@@ -133,6 +138,7 @@ extension NodeEvidence {
                 isInCutLink ? Self.minMisses.viaBalancerAcrossCutLink : Self.minMisses.viaBalancer
             }
         if misses.count >= requiredMisses { return misses }
+        // Fewer misses are enough if one report waited for a silent node, unless a cut link explains the wait.
         let hasTimedOut = misses.contains(where: \.wasStalled) && !isInCutLink
         return hasTimedOut ? misses : []
     }
@@ -162,7 +168,8 @@ extension NodeEvidence {
         }.sorted { $0.from < $1.from }
     }
 
-    /// Whether a node has answered the console before and after one of these reports was asked for.
+    /// Whether a node answered the console's heartbeats both before and after one of these reports was requested, which
+    /// proves that it was running at the time of that report.
     private func hasAnswered(_ name: String, during reports: [Report]) -> Bool {
         guard let pulse = heartbeatRuns[name], pulse.answer == .answers else { return false }
         return reports.contains { pulse.since + Self.margin < $0.from && pulse.askedAt > $0.from + Self.margin }
@@ -178,8 +185,10 @@ extension NodeEvidence {
 
     // MARK: States, in order of precedence
 
+    /// The verdict for a node that has left its cluster and lists only itself. Nil if its peers have reported it as
+    /// unreachable since then, or if it has stopped answering heartbeats.
     private func strayVerdict(_ old: ClusterNode, _ misses: [Report]) -> Verdict? {
-        guard let times = listedAloneTimes[old.name], names.count > 1, misses.last?.from ?? 0 <= times.upperBound,
+        guard let times = listedAloneTimes[old.name], names.count > 1, (misses.last?.from ?? 0) <= times.upperBound,
             heartbeatRuns[old.name]?.isConfirmed != true
         else { return nil }
         return Verdict(
@@ -194,6 +203,8 @@ extension NodeEvidence {
         let firstLoss = firstPeerLoss(of: old.name, during: pulse)
         let miss = misses.first { $0.to >= pulse.since } ?? (pulse.isConfirmed ? firstLoss : nil)
         let isMissed = miss != nil
+        // Without a peer that misses the node, the heartbeats must have failed repeatedly, and no peer may have reached
+        // the node since they began to fail.
         if !isMissed {
             guard pulse.isConfirmed else { return nil }
             if reports.contains(where: { $0.from >= since && $0.finds(old.name) }) { return nil }
@@ -205,6 +216,7 @@ extension NodeEvidence {
             state: .silent, since: max(pulse.since, missedAt),
             seenAt: pulse.askedAt, notBefore: [pulse.answeredAt, foundAt[old.name]].compactMap { $0 }.max(),
             evidence: isMissed ? "is unreachable from this console and from its peers" : "does not answer this console")
+        // The node counts as silent, unless it refuses connections or is already known to have stopped running.
         let hasEnded = [.down, .stopped].contains(old.state) && old.seenFrom == nil
         guard pulse.answer == .refused || hasEnded else { return verdict }
         // A refused connection alone does not prove that the node is down, because a drained node refuses them too.
@@ -227,9 +239,10 @@ extension NodeEvidence {
     private func firstPeerLoss(of name: String, during pulse: Pulse) -> Report? {
         let newestFirst = reports.reversed().filter { $0.reaches[name] != nil && $0.to >= pulse.since }
         let reportsSinceLastFound = newestFirst.prefix { !$0.finds(name) }
-        return reportsSinceLastFound.last {
-            $0.reaches[name] == .gone
-                && links[Pair($0.observer, name)]?.workedAt ?? 0 > pulse.since - Self.linkLifetime
+        return reportsSinceLastFound.last { report in
+            guard report.reaches[name] == .gone else { return false }
+            let linkWorkedAt = links[Pair(report.observer, name)]?.workedAt ?? 0
+            return linkWorkedAt > pulse.since - Self.linkLifetime
         }
     }
 
@@ -275,8 +288,9 @@ extension NodeEvidence {
         // than those of its peers, and proves nothing if it was made before or after a freeze.
         func provesCutOff(_ ownReport: Report) -> Bool {
             if old.state != .silent || ownReport.from > seenAt { return true }
-            return minorityReports(of: name).contains { $0.from > old.since ?? 0 && $0.to < lastMiss.from }
+            return minorityReports(of: name).contains { $0.from > (old.since ?? 0) && $0.to < lastMiss.from }
         }
+        // The node itself reports that it has no majority, so it is running but cut off.
         if let ownReport = minorityReports(of: name).last, ownReport.to > firstMiss.from,
             heartbeatRuns[name]?.fails != true,
             provesCutOff(ownReport)
@@ -287,6 +301,7 @@ extension NodeEvidence {
         }
         verdict.seenFrom = soleObserver(of: misses) ?? (heartbeatRuns[name] == nil ? "" : nil)
         let observer = verdict.seenFrom.map { $0.isEmpty ? "the nodes that were asked" : $0 } ?? "the other nodes"
+        // If the console polls the node directly, the heartbeats show whether it is running.
         if let pulse = heartbeatRuns[name] {
             if pulse.answer == .outOfService, [.down, .stopped, .starting].contains(old.state) {
                 return Verdict(state: .starting, since: pulse.since, seenAt: pulse.askedAt, evidence: Self.outOfService)
@@ -296,7 +311,8 @@ extension NodeEvidence {
             verdict.evidence = "answers this console, but not \(observer)"
             return hasAnswered(name, during: misses) && !isJoining ? verdict : nil
         }
-        // A stalled list does not say which of the missing nodes it waited for.
+        // Only the peers' reports are left to tell a silent node from one that is down. A stalled list does not say
+        // which of the missing nodes it waited for, so it may have been this one.
         let mayHaveStalledList = lastMiss.wasStalled && ![.down, .stopped].contains(old.state)
         let isSilent = lastMiss.reaches[name] == .silent || mayHaveStalledList || old.state == .silent
         guard let state = isSilent ? .silent : stoppedOrDown(old, misses) else { return nil }
@@ -324,13 +340,16 @@ extension NodeEvidence {
         guard let first = ownReports.first, let last = ownReports.last else {
             return stillAway(old)
         }
+        // Require a second report, or one that waited for a silent peer. The node must also not be failing its
+        // heartbeats.
         guard ownReports.count > 1 || last.wasStalled, heartbeatRuns[old.name]?.fails != true else { return nil }
         let missedPeers = cluster.nodes.filter { last.misses($0.name) }
         var verdict = Verdict(state: .cutOff, since: first.from, seenAt: last.from, notBefore: foundAt[old.name])
+        // If a peer that this node cannot reach is known to be running, the network between them is cut.
         let livePeers = missedPeers.filter { peer in
-            let wasUp = [.running, .draining, .cutOff].contains(peer.state) && peer.since ?? 0 < last.from
+            let wasUp = [.running, .draining, .cutOff].contains(peer.state) && (peer.since ?? 0) < last.from
             if wasUp, hasAnswered(peer.name, during: ownReports) { return true }
-            return old.state == .cutOff && foundAt[peer.name] ?? 0 > first.from
+            return old.state == .cutOff && (foundAt[peer.name] ?? 0) > first.from
         }
         if !livePeers.isEmpty {
             verdict.evidence = "answers this console, but cannot reach \(livePeers.map(\.name).listed)"
@@ -343,6 +362,7 @@ extension NodeEvidence {
             verdict.evidence = old.evidence
             return verdict
         }
+        // If nothing shows whether an unreachable peer is running, all that is known is that this node has no majority.
         let hasUncheckedPeer = missedPeers.contains {
             heartbeatRuns[$0.name] == nil && (foundAt[$0.name] ?? 0) <= last.from
         }
@@ -352,18 +372,19 @@ extension NodeEvidence {
         return verdict
     }
 
-    /// Renews the state of a node that is away and has no address, if reports keep missing it and none has found it.
+    /// Confirms the state of an unavailable node that the console cannot poll directly, if the reports still show it as
+    /// unreachable and none has reached it since that state began.
     private func stillAway(_ old: ClusterNode) -> Verdict? {
         guard [.down, .stopped, .silent].contains(old.state), heartbeatRuns[old.name] == nil,
             let last = reports.last(where: { $0.misses(old.name) }),
-            !reports.contains(where: { $0.finds(old.name) && $0.from > old.since ?? 0 })
+            !reports.contains(where: { $0.finds(old.name) && $0.from > (old.since ?? 0) })
         else { return nil }
         return Verdict(
             state: old.state, since: last.from, seenAt: last.from, evidence: old.evidence, seenFrom: last.observer)
     }
 
-    /// Whether all the nodes that a report finds are on one side. They are not if another report divides them
-    /// differently, as across a cut link.
+    /// Whether all the nodes that a report reaches are on the same side of a partition. They are not if another report
+    /// reaches only some of them and also a node that this report misses, as happens when a single link is cut.
     private func showsOneSide(_ report: Report) -> Bool {
         let foundNodes = report.reaches.keys.filter(report.finds)
         let missedNodes = report.reaches.keys.filter(report.misses)
@@ -373,8 +394,9 @@ extension NodeEvidence {
         }
     }
 
-    /// A node that is found only by a peer without a majority. It may still reach the nodes that the peer misses. Nil
-    /// if the peer is not known, or if this node is polled too, because then its own answer will decide.
+    /// The verdict for a node that is reached only by a peer without a majority. Its state is unknown, because it may
+    /// still reach the nodes that the peer cannot. Nil if the peer is not known, or if this node is polled too, because
+    /// then its own answer will decide.
     private func besideMinorityVerdict(_ old: ClusterNode, foundIn sightings: [Report]) -> Verdict? {
         guard let first = sightings.first, let last = sightings.last, sightings.count > 1 || last.wasStalled,
             !last.observer.isEmpty, !reports.contains(where: { $0.observer == old.name })
@@ -401,12 +423,14 @@ extension NodeEvidence {
                 ? Verdict(state: .starting, since: since, seenAt: time, evidence: Self.outOfService)
                 : nil
         }
+        // The node is reachable, but its queue members were stopped. It is degraded once that has lasted long enough.
         if let times = stopped[name], time - times.upperBound < Self.joinTime || old.state == .degraded {
             let wait = old.state == .running ? Self.degradedAfter.ifRunning : Self.degradedAfter.otherwise
-            return times.upperBound - times.lowerBound > wait
-                ? Verdict(
-                    state: .degraded, since: times.lowerBound, seenAt: times.upperBound, notBefore: dataProvenAt[name],
-                    evidence: "is connected, but its quorum queue members are not running") : nil
+            let stoppedFor = times.upperBound - times.lowerBound
+            guard stoppedFor > wait else { return nil }
+            return Verdict(
+                state: .degraded, since: times.lowerBound, seenAt: times.upperBound, notBefore: dataProvenAt[name],
+                evidence: "is connected, but its quorum queue members are not running")
         }
         guard wasWell || hasReturned(old, lastSighting: lastSighting, awayAt: seenAt) else { return nil }
         return Verdict(
@@ -433,7 +457,7 @@ extension NodeEvidence {
         return old.state != .minority || upCount * 2 > lastSighting.reaches.count
     }
 
-    /// When a node was last found, or answered the console.
+    /// The last time at which a node was reached by a majority or answered a heartbeat; `-infinity` if never.
     func lastSign(of name: String) -> Double {
         max(foundAt[name] ?? -.infinity, heartbeatRuns[name]?.answeredAt ?? -.infinity)
     }
@@ -462,14 +486,14 @@ extension NodeEvidence {
                     let inquiry = LinkInquiry(
                         pair: pair, isAlreadyCut: isAlreadyCut, isList: isList, misses: misses, now: now)
                     guard let times = cutShownByReports(from: node, to: other, inquiry) else { continue }
-                    if times.seenAt > cuts[pair]?.seenAt ?? -.infinity { cuts[pair] = times }
+                    if times.seenAt > (cuts[pair]?.seenAt ?? -.infinity) { cuts[pair] = times }
                 }
             }
         }
         return cuts
     }
 
-    /// The first and the last time at which something was shown.
+    /// The times of the first and of the latest evidence that a link is cut.
     private typealias Sightings = (since: Double, seenAt: Double)
 
     /// A search for a cut of one link in one kind of report: node lists, or reports of queue members.
@@ -506,7 +530,8 @@ extension NodeEvidence {
         return since < seenAt || inquiry.isAlreadyCut ? (since, seenAt) : nil
     }
 
-    /// When an observer has missed a node that others have found meanwhile.
+    /// The times of the first and the last report in which `observer` could not reach a node, provided that another
+    /// report reached the node in between or that the link is already known to be cut. Nil otherwise.
     private func disputedMisses(of node: ClusterNode, by observer: String, _ inquiry: LinkInquiry) -> Sightings? {
         let linkWorkedAt = observer.isEmpty ? 0 : links[inquiry.pair]?.workedAt ?? 0
         let after = max(node.since ?? 0, linkWorkedAt)
@@ -532,13 +557,14 @@ extension NodeEvidence {
         return !reports.contains { $0.from > workedAt && $0.misses(pair.one) != $0.misses(pair.other) }
     }
 
-    /// Whether a node is silent, and the others have not given up on it yet. That takes them a minute.
+    /// Whether the broker's lists are stalled because the nodes are still waiting for a silent peer. It takes them a
+    /// minute to give up on it.
     func hasHangingLists(_ cluster: Cluster, at now: Double) -> Bool {
         let isWaiting = reports.contains { showsOngoingStall($0, in: cluster, at: now) }
         let isExplained = !cluster.cutLinks.isEmpty || cluster.nodes.contains { $0.state != .running }
         if isWaiting, isExplained || reports.contains(where: \.wasStalled) { return true }
         return cluster.nodes.contains { node in
-            node.state == .silent && !reports.contains { $0.isList && !$0.wasStalled && $0.from > node.since ?? 0 }
+            node.state == .silent && !reports.contains { $0.isList && !$0.wasStalled && $0.from > (node.since ?? 0) }
         }
     }
 

@@ -70,9 +70,10 @@ struct NodeEvidence: Sendable {
         static func < (left: Pair, right: Pair) -> Bool { (left.one, left.other) < (right.one, right.other) }
     }
 
-    /// An answer that takes longer than this has waited for a silent node.
+    /// The response time above which the answering node is assumed to have waited for a silent peer.
     static let waitTime: Milliseconds = 3_500
-    /// Only a list that has waited this long comes from a release that marks the silent node as not running.
+    /// The minimum response time of a stalled node list that can be trusted. RabbitMQ releases that wait this long mark
+    /// the silent node as not running, whereas those that give up sooner list it as running.
     private static let minWaitToNameSilentNode: Milliseconds = 9_000
     /// How long a report is kept. RabbitMQ 4.2.5 takes 24 s for one in which two members are silent.
     private static let reportLifetime: Milliseconds = 30_000
@@ -128,7 +129,7 @@ struct NodeEvidence: Sendable {
     private(set) var changedAt: Double?
     /// When the most recent answered request was sent.
     private var heardAt = -Double.infinity
-    /// Since when answers have come without a break.
+    /// The start of the current run of answers, in which no pause was longer than ``maxBreak``.
     private var heardSince = -Double.infinity
 
     mutating func record(_ signal: NodeSignal, known: Cluster) {
@@ -165,6 +166,7 @@ struct NodeEvidence: Sendable {
         guard listed.count == 1, let name = listed.keys.first, names.count > 1, names.contains(name) else {
             return false
         }
+        // A node that has listed only itself for very long, with no sign of the others, is now the whole cluster.
         if let times = listedAloneTimes[name],
             times.upperBound - max(times.lowerBound, foundAt.values.max() ?? 0) > Self.maxStrayTime
         {
@@ -173,7 +175,9 @@ struct NodeEvidence: Sendable {
         // If this node has been running all along and no other node serves, it is the last node of the cluster and not
         // a stray.
         return known.nodes.contains { node in
-            node.name == name ? ![.running, .minority].contains(node.state) : node.isServing
+            if node.name != name { return node.isServing }
+            let hasKeptRunning = node.state == .running || node.state == .minority
+            return !hasKeptRunning
         }
     }
 
@@ -214,6 +218,7 @@ struct NodeEvidence: Sendable {
             if continues { pulse.since = old.since }
             pulse.isConfirmed = pulse.fails && signal.from - pulse.since >= Self.minFailureTime
         } else if old != nil || answer != .answers || reports.last?.misses(signal.node) == true {
+            // The result is new. A successful first heartbeat is no change, unless the last report missed the node.
             changedAt = signal.to
         }
         heartbeatRuns[signal.node] = pulse
@@ -231,7 +236,7 @@ struct NodeEvidence: Sendable {
             listedAloneTimes[name] = listedAt...listedAt
         }
         let report = addReport(listed, signal, isList: true)
-        guard signal.from >= listedAt ?? -.infinity else { return }
+        guard signal.from >= (listedAt ?? -.infinity) else { return }
         names = Set(listed.keys)
         listedAt = signal.from
         if report.isOfMajority {
@@ -302,7 +307,8 @@ struct NodeEvidence: Sendable {
         return report
     }
 
-    /// Inserts a report in order, drops its observer's oldest one if there are too many, and notes whether it is news.
+    /// Inserts a report in the order of the requests, and drops its observer's oldest report if there are too many.
+    /// Updates ``changedAt`` if the report differs from the earlier ones.
     private mutating func store(_ report: Report) {
         let earlierIndices = reports.indices.filter {
             reports[$0].observer == report.observer && reports[$0].isList == report.isList
@@ -330,10 +336,10 @@ struct NodeEvidence: Sendable {
 
     /// Starts, extends or ends the time in which a node's queue members are stopped. Ignores an outdated report.
     private mutating func recordMemberState(_ reach: NodeSignal.Reach, on name: String, at time: Double) {
-        guard time >= stopped[name]?.upperBound ?? 0 else { return }
+        guard time >= (stopped[name]?.upperBound ?? 0) else { return }
         if reach != .stopped {
             stopped[name] = nil
-        } else if time > dataProvenAt[name] ?? 0 {
+        } else if time > (dataProvenAt[name] ?? 0) {
             stopped[name] = (stopped[name]?.lowerBound ?? time)...time
         }
     }
@@ -349,7 +355,7 @@ struct NodeEvidence: Sendable {
         let provesData = report.isList ? name == report.observer : reach == .up
         if provesData {
             dataProvenAt[name] = max(dataProvenAt[name] ?? 0, report.from)
-            if report.from > listedAloneTimes[name]?.upperBound ?? .infinity { listedAloneTimes[name] = nil }
+            if report.from > (listedAloneTimes[name]?.upperBound ?? .infinity) { listedAloneTimes[name] = nil }
         }
         guard !report.observer.isEmpty, name != report.observer else { return }
         let pair = Pair(name, report.observer)

@@ -37,7 +37,8 @@ package enum Outage: Hashable, Sendable {
 extension ClusterLog.Queue {
     /// The time before the incident in which the usual pause is measured, milliseconds.
     private static let baselineSpan = 5_000.0
-    /// Only this many of the demo's most recent pauses count, because it publishes more often shortly before a fault.
+    /// In the demo, the number of most recent pauses between confirms that determine the usual pause. Older ones are
+    /// ignored, because the demo publishes more often shortly before a fault.
     private static let demoPauses = 100
     /// A pause that begins more than this many milliseconds after the incident is attributed to another cause.
     private static let reach = Incident.maxPauseDelay
@@ -70,6 +71,7 @@ extension ClusterLog.Queue {
         let usualPause = pausesBefore.suffix(isDemo ? Self.demoPauses : .max).max() ?? 0
         // Add the width of one bucket, because the times of confirms are only that precise.
         let threshold = usualPause * Self.pauseMargin + ConfirmTrack.width
+        // The recorded confirms end around the incident. The outage has ended only if a later confirm was noted.
         if let lastConfirm = confirms.last, lastConfirm < incident.at + Self.reach {
             if let recoveredAt, recoveredAt - lastConfirm > threshold {
                 return .ended(from: lastConfirm, to: recoveredAt)

@@ -94,7 +94,7 @@ struct Forecast: Hashable, Sendable {
 extension Double {
     /// Ages are capped at this many seconds, so that converting them to a `Duration` cannot overflow.
     private static let maxAgeSeconds = 1e9
-    /// Rates below this are shown per minute.
+    /// The lowest rate that is shown per second. Lower rates are shown per minute.
     private static let minRatePerSecond = 0.1
 
     /// Formats this number of seconds in whole units: "45s", "12m".

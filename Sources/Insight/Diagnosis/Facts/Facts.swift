@@ -4,7 +4,8 @@ import WarrenTopology
 /// The input of the rules: the observations at one moment, and the values derived from them. Derived values are cached,
 /// so that the rules can share them.
 final class Facts {
-    /// The figures in one response can be this many statistics intervals apart. RabbitMQ's are 3 to 10 s old.
+    /// The maximum difference in age between the figures of one response, counted in the broker's statistics intervals.
+    /// RabbitMQ's figures are 3 to 10 s old.
     private static let lagIntervals = 2.0
     /// The lag that is assumed for a broker whose figures are always current.
     private static let minLag: Seconds = 1
@@ -85,7 +86,8 @@ final class Facts {
     /// The objects that are involved in an open warning or critical problem.
     lazy var troubledObjects = Set(open.values.filter { $0.severity > .info }.flatMap(\.objects))
 
-    /// The queues that belong to a leak. Reading them one by one would add nothing to that problem.
+    /// The objects of the ongoing queue leaks. These queues are not requested individually, because that would reveal
+    /// nothing new about the leak.
     lazy var leakedQueues = Set(open.values.filter { $0.kind == .queueLeak }.flatMap(\.objects))
 
     /// Whether a list has been read, and the last attempt to read it succeeded.
@@ -117,7 +119,8 @@ final class Facts {
 
     private func isJudged(_ id: QueueID, _ record: QueueRecord) -> Bool {
         guard record.type != .stream, !id.name.hasPrefix("warren."), record.rules != nil else { return false }
-        if record.consumerCount ?? 0 == 0, awaitsRouting { return false }
+        // Until the routing is known, a queue without consumers cannot be told from a dead-letter or delay queue.
+        if (record.consumerCount ?? 0) == 0, awaitsRouting { return false }
         let hasChanged = record.history.rows.count > 1
         let hasMessages = (record.history.last?.total ?? 0) > 0
         return hasChanged || hasMessages
@@ -128,7 +131,7 @@ final class Facts {
         observed.readAt[$0] == nil && observed.failures[$0] == nil
     }
 
-    /// Nil unless exchanges and bindings are known.
+    /// The broker's routing table; nil unless both the exchanges and the bindings have been read.
     lazy var routing: RoutingTable? =
         has(.exchanges) && has(.bindings)
         ? RoutingTable(
@@ -179,7 +182,7 @@ final class Facts {
 
     /// For the name of each connection, how many of its channels have a consumer.
     lazy var consumingChannels: [String?: Int] = observed.channels.values.reduce(into: [:]) { counts, channel in
-        if channel.info.consumerCount ?? 0 > 0 { counts[channel.info.connectionName, default: 0] += 1 }
+        if (channel.info.consumerCount ?? 0) > 0 { counts[channel.info.connectionName, default: 0] += 1 }
     }
 
     /// The virtual hosts whose unroutable messages may be direct replies. Before 4.2, RabbitMQ counts every reply to
@@ -188,14 +191,15 @@ final class Facts {
     lazy var vhostsWithReplies: Set<ExactName> = {
         guard observed.broker?.isRabbitMQ == true, !observed.capabilities.isAtLeast(4, 2) else { return [] }
         let channels = observed.channels.values
-        let consumingConnections = Set(channels.filter { $0.info.consumerCount ?? 0 > 0 }.map(\.info.connectionName))
+        let consumingConnections = Set(channels.filter { ($0.info.consumerCount ?? 0) > 0 }.map(\.info.connectionName))
         let replyingChannels = channels.filter {
             consumingConnections.contains($0.info.connectionName)
                 && $0.history.map(\.dropped).change(over: periods.history) > 0
         }
         return Set(replyingChannels.compactMap(\.info.vhost?.exact)).filter { vhost in
             let counts = observed.exchanges[ObjectID(vhost: vhost.wrappedValue, name: "")]?.history.last
-            return counts?.published ?? 0 > counts?.accepted ?? 0
+            // Replies go through the default exchange, so it must have received more than it has routed.
+            return (counts?.published ?? 0) > (counts?.accepted ?? 0)
         }
     }()
 

@@ -40,7 +40,8 @@ extension QueueFacts {
         }.sorted { $0.seconds > $1.seconds }
     }
 
-    /// Nil if the consumer is not stalled. `queueStall` is for how long the queue as a whole has been.
+    /// How many messages a consumer holds, and for how long it has acknowledged none; nil if it is not stalled.
+    /// `queueStall` is how long the queue as a whole has been stalled.
     private func stall(of consumer: Consumer, queueStall: Seconds) -> Stall? {
         // A channel's figures cover all its consumers, including those of other queues. So its stall time is used
         // only if this is its only consumer.
@@ -48,9 +49,12 @@ extension QueueFacts {
         let isOnlyConsumerOfChannel =
             consumer.info.channelDetails?.name.flatMap { facts.observed.channels[$0]?.info.consumerCount } == 1
         let channelStall = isOnlyConsumerOfChannel ? consumer.channel?.stalledFor ?? 0 : 0
-        let seconds = max(
-            channelUnacked == 0 ? 0 : queueStall,
-            min(channelStall, history.duration { $0.unacked > 0 } + facts.lag))
+        // A consumer whose channel holds no messages has no part in the queue's stall.
+        let stallByQueue = channelUnacked == 0 ? 0 : queueStall
+        // The consumer cannot have been stalled for longer than the queue has had unacknowledged messages.
+        let queueHeldFor = history.duration { $0.unacked > 0 }
+        let stallByChannel = min(channelStall, queueHeldFor + facts.lag)
+        let seconds = max(stallByQueue, stallByChannel)
         // The consumer cannot hold more than its channel, its queue or its prefetch allows.
         let held = min(channelUnacked ?? .max, latest.unacked, consumer.prefetch ?? .max)
         return seconds > 0 ? Stall(consumer: consumer, held: held, seconds: seconds) : nil

@@ -24,7 +24,7 @@ final class QueueFacts {
         let client: Client?
         let channel: Timeline<StatsSample>?
 
-        /// Nil if it has no limit.
+        /// The consumer's prefetch count; nil if it is unlimited.
         var prefetch: Int? { info.prefetchCount.flatMap { $0 > 0 ? $0 : nil } }
     }
 
@@ -35,12 +35,13 @@ final class QueueFacts {
     private static let maxManualPolls = 2
     /// Two queues get the same messages if their publish rates, sampled at different moments, have at least this ratio.
     private static let sameTrafficShare = 0.6
-    /// Two counters can differ by this many messages only because each is rounded to its own sample.
+    /// The number of messages by which two counters may differ merely because they were sampled separately.
     private static let roundingSlack = 2
-    /// The tolerance for deliveries that seem to be discarded: one in 200, plus 3. Some deliveries are requeued without
-    /// being counted, as when a consumer restarts.
+    /// The number of deliveries that may seem to be discarded without counting as a loss is `delivered / deliveries +
+    /// always`. Some deliveries are requeued without being counted, as when a consumer restarts.
     private static let discardNoise = (deliveries: 200, always: 3)
-    /// A queue counts as full from these shares of its limits, because a consumer may just have taken some messages.
+    /// The fractions of its message limit and byte limit at which a queue counts as full. They are below 1 because a
+    /// consumer may just have taken some messages.
     private static let fullShare = (ofMessages: 0.95, ofBytes: 0.9)
     /// The priority that a quorum queue reports for messages that have none (RabbitMQ 4.3).
     private static let defaultPriority = "4"
@@ -80,7 +81,7 @@ final class QueueFacts {
 
     // MARK: Consumers
 
-    var hasConsumers: Bool { record.consumerCount ?? 0 > 0 }
+    var hasConsumers: Bool { (record.consumerCount ?? 0) > 0 }
 
     /// Whether it ever had a consumer, as far as the broker remembers.
     var wasConsumed: Bool { record.consumedAt != nil || latest.settled > 0 }
@@ -151,6 +152,7 @@ final class QueueFacts {
         let isForMonitor =
             facts.routing?.bindingsToQueue[id]?.allSatisfy { Purpose.optionalEvents.matches($0.source) } == true
         if isForMonitor { return .buffer }
+        // A queue that was never consumed, and whose messages also reach a consumed queue, only keeps copies.
         return !wasConsumed && hasConsumedSibling ? .buffer : .work
     }()
 
@@ -188,10 +190,11 @@ final class QueueFacts {
         guard let routing = facts.routing, let ownBindings = routing.bindingsToQueue[id] else { return false }
         let siblings = consumedSiblings(sharing: ownBindings, routing)
         guard !siblings.isEmpty else { return false }
-        // A sibling without a history has not been read yet, and may get all of the messages.
+        // If the histories are too short to compare the rates, assume that the siblings get the same messages.
         let span = min(history.span, siblings.map(\.history.span).min() ?? 0, facts.periods.trend)
         if span < facts.lag + facts.comparableTime { return true }
-        // An import into this queue alone distorts the longer windows, and a pause distorts the shorter ones.
+        // Accept a match in any of three windows, because a bulk import into this queue alone distorts the rates over
+        // long windows, and a pause in publishing distorts them over short ones.
         return [span, span / 2, span / 8].contains { window in
             let siblingRate = siblings.reduce(0) { $0 + $1.published.rate(over: window) }
             guard siblingRate > 0 || window == span else { return false }
@@ -266,10 +269,10 @@ final class QueueFacts {
         guard routing.hasExchange(ObjectID(vhost: id.vhost, name: exchange)) else { return .missingExchange(exchange) }
         let deadEnds = routes.filter { $0.queues == [] && !$0.route.passesPlugin }
         // Messages that were sent to the queue by its name have that name as their key, regardless of its bindings.
+        let exchangeID = ObjectID(vhost: id.vhost, name: exchange)
+        let keepsOriginalKey = rules.deadLetterKey == nil
         let mayComeByName =
-            rules.deadLetterKey == nil
-            && !routing.route(from: ObjectID(vhost: id.vhost, name: exchange), keys: [Array(id.name.utf8)]).queues
-                .isEmpty
+            keepsOriginalKey && !routing.route(from: exchangeID, keys: [Array(id.name.utf8)]).queues.isEmpty
         guard deadEnds.count == routes.count, !mayComeByName else { return .kept(in: deadLetterTargets.map(\.id.name)) }
         return .noRoute(exchange: exchange, key: deadEnds.first?.key)
     }()

@@ -32,7 +32,7 @@ package struct Remedy: Sendable, Codable {
         case browse, move, sendBack, purge, deleteQueue, bind, convert, restartNode
     }
 
-    /// Nil for something that must be done elsewhere, as in the application.
+    /// The change that Warren can make; nil if the remedy must be applied elsewhere, such as in the application.
     package let action: Action?
     /// One or two sentences in the imperative.
     package let text: String

@@ -225,6 +225,7 @@ extension QueueFacts {
     /// Whether its messages may be stuck, but only a longer observation can show that.
     fileprivate var isObservedTooBriefly: Bool {
         guard role == .work, !facts.troubledObjects.contains(object) else { return false }
+        // On RabbitMQ, wait until the queue's stored samples have been requested, because they may settle the question.
         guard record.hasPast || facts.observed.broker?.isRabbitMQ != true else { return false }
         if isOnFirstJobs, !holdsScheduledTasks, history.stalledFor >= facts.patience { return true }
         return history.span < facts.scaled(BacklogGrowth.minTime) && history.rows.allSatisfy { $0.value.total > 0 }

@@ -2,9 +2,9 @@
 package struct Mutes: Hashable, Sendable, Codable {
     /// One kind of problem on one object.
     package struct Mute: Hashable, Sendable, Codable {
-        /// The key outlasts the problem, so a problem that comes back is still muted.
+        /// The kind and subject of the muted problem. If the problem ends and comes back, it is still muted.
         package let key: Problem.Key
-        /// Seconds since 1970; nil if the mute never expires.
+        /// When the mute expires, in seconds since 1970; nil if it never does.
         package let until: Seconds?
         /// The problem's severity and size when it was muted.
         let severity: Problem.Severity
@@ -24,7 +24,7 @@ package struct Mutes: Hashable, Sendable, Codable {
 
     /// Mutes a problem until it gets worse. Times are seconds since 1970. If `until` is nil, the mute never expires.
     package mutating func mute(_ problem: Problem, until: Seconds?, now: Seconds) {
-        all.removeAll { $0.key == problem.key || $0.until ?? .infinity <= now }
+        all.removeAll { $0.key == problem.key || ($0.until ?? .infinity) <= now }
         all.append(Mute(key: problem.key, until: until, severity: problem.severity, size: problem.cause.size))
     }
 

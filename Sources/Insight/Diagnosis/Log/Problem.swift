@@ -32,16 +32,16 @@ package struct Problem: Sendable {
         package let kind: Kind
         package let subject: BrokerObject
 
-        /// Any pair is valid, even one that no rule would report.
+        /// Creates a key. It does not check that a rule would report this kind of problem for this subject.
         package init(kind: Kind, subject: BrokerObject) {
             self.kind = kind
             self.subject = subject
         }
     }
 
-    /// Unique among the open problems of a log.
+    /// The problem's kind and subject. No two ongoing problems of a log have the same key.
     package let key: Key
-    /// May change while the problem lasts.
+    /// How serious the problem is. This may change while the problem lasts.
     package internal(set) var severity: Severity
     /// The subject, and the other objects that take part.
     package internal(set) var objects: [BrokerObject]
@@ -58,7 +58,7 @@ package struct Problem: Sendable {
     /// When its rule last found it.
     package internal(set) var seenAt: Seconds
     package internal(set) var freshness = Freshness.current
-    /// Nil while it lasts.
+    /// When the problem ended; nil while it lasts.
     package internal(set) var end: Seconds?
     /// Whether it has ended only because its subject now has another problem.
     package internal(set) var isSuperseded = false
@@ -85,7 +85,7 @@ package struct Problem: Sendable {
 
 /// One figure over the last ten minutes.
 package struct Chart: Sendable {
-    /// The raw value is its title.
+    /// The quantity that a chart shows. The raw value is the chart's title.
     package enum Figure: String, Sendable {
         case ready, unacked, uncommitted, channels, queues, lag
         case acks = "acks per second"
@@ -109,7 +109,7 @@ package struct Chart: Sendable {
 
     /// What ``values`` are.
     package let figure: Figure
-    /// Evenly spaced, oldest first. A counter is given as its rate per second.
+    /// The values at evenly spaced times, oldest first. A counter is given as its rate per second.
     package private(set) var values: [Double]
     /// The times of the first and the last value.
     package let start, end: Seconds
@@ -185,9 +185,9 @@ package struct Client: Hashable, Sendable, Codable {
     package let connection: String
     /// What the client calls itself, or else its product and address.
     package let name: String
-    /// Empty if the broker does not say.
+    /// The connection's virtual host; empty if the broker does not report it.
     package let vhost: String
-    /// Nil if the broker does not say.
+    /// The user that the client logged in as; nil if the broker does not report it.
     package let user: String?
     /// The name of the channel that is at fault; nil if it is the whole connection.
     package internal(set) var channel: String?
@@ -229,7 +229,7 @@ extension Problem: Codable {
         let freshness: Freshness?
     }
 
-    /// The result has no chart, and has not ended.
+    /// Decodes an ongoing problem. It has no chart, because charts are not stored.
     package init(from decoder: any Decoder) throws {
         let record = try Record(from: decoder)
         self.init(

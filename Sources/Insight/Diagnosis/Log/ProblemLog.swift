@@ -9,7 +9,7 @@ package struct ProblemLog: Sendable, Codable {
     package private(set) var open: [Problem] = []
     /// The most recent problems that have ended, in the order in which they ended. Recordings do not include them.
     package private(set) var ended: [Problem] = []
-    /// Empty only if everything was checked.
+    /// The parts of the broker that were not checked, and why. Empty only if everything was checked.
     package private(set) var notChecked: [Gap] = [.notRead]
     /// The queues that hold messages and are not meant to have consumers.
     package private(set) var roles: [QueueID: QueueRole] = [:]
@@ -17,8 +17,8 @@ package struct ProblemLog: Sendable, Codable {
     package private(set) var uncounted: [QueueID: UncountedTraffic] = [:]
     /// The protocols of connected clients whose messages are missing from the broker's totals.
     package private(set) var uncountedProtocols: [String] = []
-    /// Whether the first round of reading is complete: every list, and every queue that looked suspicious, has been
-    /// read or refused.
+    /// Whether every list, and every queue that looked suspicious, has been requested once and either read or refused.
+    /// Once true, it stays true.
     package private(set) var hasLooked = false
     /// Changes whenever any other property may have changed.
     package private(set) var revision = 0
@@ -100,12 +100,15 @@ package struct ProblemLog: Sendable, Codable {
     /// for a while. Without newer readings nothing is known, so it stays open.
     private func hasEnded(_ problem: Problem, _ facts: Facts) -> Bool {
         let observed = facts.observed
+        // A node whose state is unknown may still have the problem.
         if problem.subject.type == .node,
             observed.nodes.contains(where: { $0.name == problem.subject.name && $0.state == .unknown })
         {
             return false
         }
+        // The broker reports the problems of the cluster itself, so they end at once, provided that it responds.
         if problem.kind.isOfCluster { return problem.kind == .brokerUnreachable || observed.contactFailure == nil }
+        // A problem ends when its queue is deleted. A mere note ends at once, because it raises no alarm if it returns.
         if problem.subject.type == .queue, observed.queues[problem.subject.id] == nil { return true }
         if problem.severity == .info { return true }
         // A queue's state and a node's figures are reported rather than inferred, so their problems need no clearing

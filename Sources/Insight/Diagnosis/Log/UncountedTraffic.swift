@@ -17,9 +17,9 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
         }
     }
 
-    /// Nil if all publishes are counted.
+    /// The rate of arriving messages that the counters miss; nil if all publishes are counted.
     package var incoming: Rate?
-    /// Nil if all deliveries are counted.
+    /// The rate of deliveries that the counters miss; nil if all deliveries are counted.
     package var outgoing: Rate?
 
     static func protocols(_ facts: Facts) -> [String] {

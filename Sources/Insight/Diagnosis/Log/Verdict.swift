@@ -7,7 +7,7 @@ package struct Verdict: Sendable {
     package struct Line: Sendable {
         /// The cause, which may be milder than its effects.
         package let problem: Problem
-        /// In the order of their kinds.
+        /// The problems that the cause explains, in the order of ``Problem/Kind``.
         package let effects: [Problem]
 
         /// Without effects, the line is the problem alone.
@@ -30,7 +30,8 @@ package struct Verdict: Sendable {
         /// The highest severity among the cause and its effects.
         package var severity: Problem.Severity { effects.map(\.severity).reduce(problem.severity, max) }
 
-        /// A problem of the cluster comes before all others, because it may be their cause.
+        /// Whether this line should be listed before another. Problems of the cluster come first, because they may
+        /// cause the others. Otherwise the higher severity comes first.
         package func isWorse(than other: Line) -> Bool {
             if problem.kind.isOfCluster != other.problem.kind.isOfCluster { return problem.kind.isOfCluster }
             return severity > other.severity
@@ -43,7 +44,7 @@ package struct Verdict: Sendable {
     package let notes: [Line]
     /// The muted problems of every severity.
     package let muted: [Line]
-    /// Empty only if everything was checked.
+    /// The parts of the broker that were not checked, and why. Empty only if everything was checked.
     package let notChecked: [Gap]
 
     /// - Parameter vhost: Nil for all. The problems of the broker and its nodes concern every virtual host.

@@ -38,14 +38,14 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         let rank: Rank
         let isFirst: Bool
 
-        /// Whether a verdict must wait for it.
+        /// Whether the diagnosis is incomplete until this queue has been read.
         var isUrgent: Bool { rank < .idle }
     }
 
     /// A request about a client or a node, which may be repeated.
     struct ClientQuestion {
         let request: DetailRequest
-        /// Whether a verdict must wait for it.
+        /// Whether the diagnosis is incomplete until this request has been answered.
         var isUrgent = true
         var dueAt = -Seconds.infinity
     }
@@ -107,7 +107,7 @@ package enum DetailRequest: Hashable, Sendable, Codable {
     /// history can show, so the work queue is read even if it is empty.
     private static func workQueuesOfHeldTasks(_ facts: Facts) -> [Suspect] {
         facts.observed.queues.records.compactMap { id, schedulingQueue in
-            guard schedulingQueue.latest?.total ?? 0 > 0,
+            guard (schedulingQueue.latest?.total ?? 0) > 0,
                 let name = FrameworkProfile.workQueue(ofSchedulingQueue: id.name)
             else { return nil }
             let workID = QueueID(vhost: id.vhost, name: name)
@@ -118,12 +118,14 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         }
     }
 
-    /// Ranks a queue that is listed with its full statistics; nil if it need not be read. Its past is needed only once,
-    /// and only if the local history does not cover that time.
+    /// Ranks a queue that is listed with its full statistics; nil if it need not be read. Reading it fetches the
+    /// samples that the broker has stored. They are needed only once, and only if the console's own history does not
+    /// cover that time.
     private static func rank(_ record: QueueRecord, _ facts: Facts) -> Suspect.Rank? {
         guard !record.hasPast, record.history.span < facts.periods.history, let latest = record.latest else {
             return nil
         }
+        // A queue that was declared later has been observed all its life, unless its history was reset since.
         let existedAtStartup = record.firstSeen < (facts.observed.startedAt ?? 0) + facts.patience
         let hasLostHistory = record.history.start > record.firstSeen + facts.patience
         guard existedAtStartup || hasLostHistory else { return nil }
@@ -142,8 +144,10 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         }
         let entry = screening.entry
         let isTroubled = facts.troubledObjects.contains(.queue(id)) || record.isListedAsDown
+        // Deliveries that were neither acknowledged nor are still held must have been rejected or requeued.
         let unaccountedDeliveries = entry.delivered.asCount - entry.settled.asCount - latest.unacked
         let sinceSettled = facts.now - (screening.settledAt ?? -.infinity)
+        // The consumers were acknowledging messages until recently, and have stopped.
         let hasStopped = (facts.patience...facts.periods.trend).contains(sinceSettled)
         guard latest.total > 0 || unaccountedDeliveries > 0 || isTroubled || hasStopped else { return nil }
         if let askedAt = record.askedAt {
@@ -158,7 +162,9 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         if latest.unacked > 0, !isSettling { return record.askedAt == nil ? .holding : .doubtful }
         if isTroubled { return .troubled }
         if latest.ready > 0 { return record.askedAt == nil ? .doubtful : .changed }
-        return latest.total > 0 && unaccountedDeliveries <= 0 ? nil : .idle
+        // Nothing is ready. If the queue still holds messages and no delivery is missing, it is working normally.
+        let isWorkingNormally = latest.total > 0 && unaccountedDeliveries <= 0
+        return isWorkingNormally ? nil : .idle
     }
 
     /// Whether a queue is a delay queue that empties itself, so that it need not be read.
@@ -184,7 +190,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         return [Suspect(id: id, rank: .idle, isFirst: true)]
     }
 
-    /// The past of a channel is read once, if a rule would otherwise have to watch it for a long time.
+    /// Requests for the broker's stored samples of suspicious channels. Each channel is requested once, so that a rule
+    /// does not have to watch it for a long time.
     private static func channelRequests(_ facts: Facts) -> [DetailRequest] {
         let channelsInDoubt =
             stalledChannels(facts) + Hoard.channelsInDoubt(facts) + facts.silences.flatMap(\.channelsInDoubt)
@@ -224,7 +231,8 @@ package enum DetailRequest: Hashable, Sendable, Codable {
         return vhostsWithLosses.map(\.info.name).sorted().map(DetailRequest.vhostPast)
     }
 
-    /// The past of each node is read once. Its write-ahead log is read while the node is short of memory or disk space.
+    /// Requests about the nodes. Each node's stored samples are requested once. After that, its write-ahead log is
+    /// requested repeatedly while the node is short of memory or disk space.
     private static func nodeQuestions(_ facts: Facts) -> [ClientQuestion] {
         facts.observed.resources.sorted { $0.key < $1.key }.compactMap { name, node in
             guard node.latest.memory != nil else { return nil }

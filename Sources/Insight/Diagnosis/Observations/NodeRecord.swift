@@ -44,7 +44,7 @@ struct NodeRecord: Sendable {
 
     mutating func record(_ resources: NodeResources, at now: Seconds) {
         // The node has just restarted, so its earlier history no longer applies.
-        if let uptime = resources.uptime, uptime < latest.uptime ?? 0,
+        if let uptime = resources.uptime, uptime < (latest.uptime ?? 0),
             Seconds(milliseconds: uptime) < Timeline<Int>.maxGap
         {
             self = NodeRecord(resources)
@@ -73,7 +73,7 @@ extension Timeline<Int> {
         self = Timeline()
         for (index, level) in levelsSinceStart.enumerated().reversed() {
             let time = now - step * Seconds(index + 1)
-            if time < localRows.first?.time ?? now { append(Optional(level).asCount, at: time) }
+            if time < (localRows.first?.time ?? now) { append(Optional(level).asCount, at: time) }
         }
         for row in localRows {
             append(row.value, at: row.time)

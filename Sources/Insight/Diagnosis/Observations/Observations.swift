@@ -339,7 +339,7 @@ struct Observations: Sendable {
 
     /// Tracks the channels that wait for confirms, are in flow control, or have an open transaction.
     private mutating func recordPublisherStates(of list: [ChannelInfo], at now: Seconds) {
-        let waitingChannels = list.filter { $0.confirm == true && $0.messagesUnconfirmed ?? 0 > 0 }
+        let waitingChannels = list.filter { $0.confirm == true && ($0.messagesUnconfirmed ?? 0) > 0 }
         Self.replace(&unconfirmed, by: waitingChannels, key: \.name, new: { _ in Timeline() }) { waits, _ in
             waits.append(true, at: now)
         }
@@ -408,7 +408,7 @@ struct ShovelRecord {
     var info: ShovelInfo
     var forwarder: Forwarder
     var ran = Timeline<Bool>()
-    /// Stays at 0 where the broker does not count it.
+    /// The number of messages that the shovel has forwarded. It stays at 0 if the broker does not count them.
     var forwarded = Timeline<Int>()
 
     /// Whether it is running, but its destination is only in a definition that was not read. Static shovels have no

@@ -29,12 +29,13 @@ struct QueueRecord: Sendable {
     private(set) var lowerPriorityCounts = Timeline<Int>()
 
     private(set) var history = Timeline<StatsSample>()
-    /// When it was last read by itself, and whether ``history`` begins with the broker's own samples.
+    /// When the queue was last requested individually, and whether ``history`` begins with the samples that the broker
+    /// has stored.
     private(set) var askedAt: Seconds?
     private(set) var hasPast = false
 
     private(set) var consumerCount: Int?
-    /// Nil while they are not known.
+    /// The queue's consumers; nil until they have been read.
     private(set) var consumers: [ConsumerInfo]?
     /// When the queue last had any consumer, and when it last had a consumer whose deliveries the broker does not
     /// count.
@@ -64,7 +65,7 @@ struct QueueRecord: Sendable {
 
     /// Whether its counts and its settings give no rule a reason to look at it.
     var isQuiet: Bool {
-        guard let entry = screening?.entry, latest?.total ?? 0 == 0, entry.delivered.asCount <= entry.settled.asCount
+        guard let entry = screening?.entry, (latest?.total ?? 0) == 0, entry.delivered.asCount <= entry.settled.asCount
         else { return false }
         return !isListedAsDown && type != .stream && uncountedAt == nil && rules?.deadLetterExchange == nil
     }
@@ -96,7 +97,7 @@ struct QueueRecord: Sendable {
         owner = queue.owner?.name ?? owner
         if let sample = StatsSample(queue) { history.record(sample, at: now) }
         if let countsByPriority = queue.messagesByPriority?.filter({ $0.value > 0 }) {
-            let lowerPriorities = countsByPriority.sorted { Int($0.key) ?? 0 < Int($1.key) ?? 0 }.dropLast()
+            let lowerPriorities = countsByPriority.sorted { (Int($0.key) ?? 0) < (Int($1.key) ?? 0) }.dropLast()
             lowerPriorityCounts.append(lowerPriorities.reduce(0) { $0 + Optional($1.value).asCount }, at: now)
         }
         if history.start == now { hasPast = false }
@@ -132,9 +133,11 @@ struct QueueRecord: Sendable {
     /// Whether messages may come and go while its counts stay the same. The list of counts does not include publishes.
     var mayChangeUnseen: Bool {
         guard let entry = screening?.entry, entry.consumers != 0 else {
+            // Without consumers, messages leave unnoticed if they overflow or expire as fast as new ones arrive.
             let dropsExpired = rules?.messageTTL != nil && rules?.deadLetterExchange == nil
             return rules?.limitsLength == true || dropsExpired
         }
+        // If the counts omit acknowledgements, consumers that were active earlier may still be keeping up unnoticed.
         return entry.settled == nil && history.last?.settled != history.value(ago: history.span)?.settled
     }
 
@@ -150,7 +153,7 @@ struct QueueRecord: Sendable {
 
     private mutating func record(consumerCount count: Int?, at now: Seconds) {
         consumerCount = count ?? consumerCount
-        if count ?? 0 > 0 { consumedAt = now }
+        if (count ?? 0) > 0 { consumedAt = now }
         if count == 0 { unconsumedAt = now }
     }
 }

@@ -96,9 +96,9 @@ package enum Source: String, CaseIterable, Sendable, Codable {
 
 /// What the rules must know about a broker as a product, and about the user.
 package struct BrokerTraits: Hashable, Sendable, Codable {
-    /// False for Warren and LavinMQ.
+    /// Whether the broker is RabbitMQ, rather than Warren or LavinMQ.
     package var isRabbitMQ: Bool
-    /// As the broker reports it, such as "4.3.6".
+    /// The version as the broker reports it, such as "4.3.6".
     package var version: String
     /// How often its statistics change.
     package var statisticsInterval: Seconds
@@ -126,7 +126,7 @@ package struct NodeReport: Hashable, Sendable, Codable {
     /// ``since`` counts as exact if the change happened at most this long before it.
     private static let exactnessMilliseconds = 10_000.0
 
-    /// In full, such as "rabbit@mq-1".
+    /// The node's full name, such as "rabbit@mq-1".
     package var name: String
     /// The monitor's conclusion from the answers of all nodes.
     package var state: NodeState
@@ -139,9 +139,11 @@ package struct NodeReport: Hashable, Sendable, Codable {
 
     /// Whether ``since`` is within seconds of the change. Nil means false.
     var isSinceExact: Bool?
-    /// See ``ClusterNode/evidence`` and ``ClusterNode/seenFrom``.
+    /// How the state is known, and the only node that reports it, if there is just one. See ``ClusterNode/evidence``
+    /// and ``ClusterNode/seenFrom``.
     var evidence, seenFrom: String?
-    /// See ``Cluster/isSplit`` and ``Cluster/isWaitingForUnknownNode``. Nil means false.
+    /// Whether the cluster has a split brain, and whether its lists are stalled by an unidentified node. Nil means
+    /// false. See ``Cluster/isSplit`` and ``Cluster/isWaitingForUnknownNode``.
     var isSplit, isWaiting: Bool?
 
     /// Reports on the nodes of a cluster, with their alarms taken from `listed`.

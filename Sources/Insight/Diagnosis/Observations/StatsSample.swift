@@ -16,7 +16,7 @@ struct StatsSample: Hashable, Sendable {
     var redelivered = 0
     /// Deliveries that were acknowledged or needed no acknowledgement.
     var settled = 0
-    /// `basic.get` that found nothing.
+    /// The number of `basic.get` calls that found the queue empty.
     var emptyPolls = 0
     var dropped = 0
     var returned = 0

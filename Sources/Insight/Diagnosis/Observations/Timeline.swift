@@ -12,10 +12,11 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
     static var maxGap: Seconds { 120 }
     private static var maxRows: Int { 100 }
     private static var maxAge: Seconds { 3_600 }
-    /// When rows are thinned out, the gap between two of them may be this share of their age.
+    /// When old rows are dropped to save space, the remaining rows are at least `age * resolution` apart: one minute at
+    /// an age of 16 minutes.
     private static var resolution: Double { 1.0 / 16 }
 
-    /// Oldest first.
+    /// The values and the times at which they were seen, oldest first.
     private(set) var rows: [Row] = []
 
     var last: Value? { rows.last?.value }
@@ -104,10 +105,10 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
 }
 
 extension Timeline<Int> {
-    /// A level counts as growing throughout a period if each third of the period contributes more than 1/`growthParts`
-    /// of the growth.
+    /// A value counts as growing throughout a period if each third of the period contributes more than `totalGrowth /
+    /// growthParts`, which is a tenth of the growth.
     private static let growthParts = 10
-    /// Fewer changes than this may be a single burst.
+    /// The minimum number of changes that make a trend. Fewer may be a single burst.
     static let minChangesForTrend = 3
     /// Events arrive irregularly, so a pause of up to this many average intervals does not end a series.
     private static let maxEventsMissed = 4.0

@@ -23,8 +23,8 @@ struct QueueDown: ProblemRule {
             let nodes = queue.members ?? queue.node.map { [$0] } ?? []
             // The state is plausible if at least half of the queue's nodes are known to be down.
             let isExplained = nodes.count(where: downNodes.contains) * 2 >= nodes.count
-            // Distrust the first readings too. The console may have started just after a freeze, while the node's
-            // statistics were still out of date.
+            // An unexplained "minority" may be left over from a frozen node. Ignore it if a node may just have resumed,
+            // or if these are the first readings, because the console may have started just after a freeze.
             let isFirstImpression = (record.readAt ?? record.firstSeen) - record.firstSeen < facts.lag
             let isDoubtful = queue.state == "minority" && !isExplained && !facts.isOpen(kind, .queue(queue.id))
             if isDoubtful, mayHaveThawed || isFirstImpression { return nil }

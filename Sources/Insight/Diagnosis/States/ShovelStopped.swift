@@ -11,7 +11,7 @@ struct ShovelStopped: ProblemRule {
         .noConsumer, .stuckConsumer, .slowConsumers, .silentPublisher, .queueFull, .messagesExpire, .workWaits,
     ]
 
-    /// Nil if no node reports the shovel.
+    /// The state that the broker reports for the shovel; nil if no node reports the shovel.
     let state: String?
     let reason: String?
     let pending: Int?
@@ -44,7 +44,7 @@ struct ShovelStopped: ProblemRule {
 
     var evidence: [String] {
         [state.map { "Its state is \"\($0)\"." } ?? "It is defined, but no node reports it."]
-            + (pending ?? 0 > 0 ? ["It holds \((pending ?? 0).counting("message")) that it cannot pass on."] : [])
+            + ((pending ?? 0) > 0 ? ["It holds \((pending ?? 0).counting("message")) that it cannot pass on."] : [])
     }
 
     var outlook: String? { "Messages wait at its source." }
