@@ -4,8 +4,8 @@ package import WarrenMessagesModel
 
 /// Something that Warren does to a broker, or proposes to do.
 ///
-/// ``SideEffects/read(_:at:)`` predicts the consequences. Its switch over these cases has no default, so a new case
-/// does not compile until its side effects are defined.
+/// ``SideEffects/read(_:at:)`` predicts the consequences. ``SideEffectFinder`` switches over these cases without a
+/// default, so a new case does not compile until its side effects are defined.
 package enum Change: Sendable {
     case declareQueue(QueueID, QueueSettings)
     case purgeQueue(QueueID)

@@ -1,6 +1,6 @@
 package import WarrenManagementModel
 
-/// The object that is open in the console, whose details the monitor polls besides the lists.
+/// The object whose detail view is open in the console. The monitor polls its details in addition to the lists.
 package enum DetailTarget: Hashable, Sendable {
     /// A queue: its bindings and policies.
     case queue(ObjectID)

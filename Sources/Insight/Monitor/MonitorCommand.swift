@@ -17,7 +17,8 @@ package enum MonitorCommand: Hashable, Sendable {
     /// Request everything visible and the vhosts now, even while paused or after a refusal. The requests are delayed
     /// only if the broker has asked the console to slow down.
     case refresh
-    /// This queue has just been purged: see ``MonitorState/pendingPurges``.
+    /// This queue has just been purged. It stays in ``MonitorState/pendingPurges`` while the broker reports its old
+    /// count.
     case purged(QueueID)
     /// Stop or resume refreshing.
     case pause(Bool)

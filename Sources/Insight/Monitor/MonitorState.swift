@@ -103,7 +103,7 @@ package struct MonitorState: Sendable {
         for list in lists.keys { lists[list]?.value = nil }
     }
 
-    /// How many rows all lists have together, as a measure of memory.
+    /// The total number of rows in all lists, which is used to estimate the state's size in memory.
     package var rowCount: Int {
         let pages = [
             queues.value?.items.count, exchanges.value?.items.count, connections.value?.items.count,
@@ -122,7 +122,7 @@ package struct MonitorState: Sendable {
     /// Whether the endpoint records a timeline of its cluster itself.
     package var recordsTimeline: Bool { capabilities?.recordsTimeline == true }
 
-    /// Short for `clusterLog.cluster`.
+    /// The current state of the cluster's nodes and links, taken from ``clusterLog``.
     package var cluster: Cluster { clusterLog.cluster }
 
     /// The distinct versions that the nodes run, sorted as strings. There is more than one during an upgrade.
@@ -131,14 +131,14 @@ package struct MonitorState: Sendable {
 
 /// Which part of a list is loaded.
 package struct ListScope: Hashable, Sendable {
-    /// Items loaded.
+    /// The number of items that are loaded.
     package var loaded: Int
-    /// Items that pass the filter.
+    /// The number of items that pass the filter, whether loaded or not.
     package var filtered: Int
-    /// Items without the filter.
+    /// The number of items in the unfiltered list.
     package var total: Int
 
-    /// Whether all that passes the filter is loaded.
+    /// Whether every item that passes the filter is loaded.
     package var isWhole: Bool { loaded >= filtered }
 
     /// Creates a scope from its three counts.

@@ -11,8 +11,8 @@ struct CompactQueue: Sendable {
         init(_ queue: QueueInfo) { self.queue = queue }
     }
 
-    /// The count fields. A file stores ``figures`` in this order: these counts, the rates, the consumer utilisation,
-    /// and then the value and rate of each message counter.
+    /// The fields of a queue that hold counts. Recordings store ``figures`` in this order: these counts, the rates, the
+    /// consumer utilisation, and then the value and rate of each message counter.
     private static var counts: [WritableKeyPath<QueueFields, Int?>] {
         [
             \.messagesReady, \.messagesUnacknowledged, \.messages, \.consumers, \.memory, \.messageBytes,

@@ -69,7 +69,7 @@ package final class RecordingWriter: @unchecked Sendable {
             return RecordingError(description: "the recording to \(path) has ended: \(reason)")
         }
         let json = JSONEncoder()
-        // The same order in every line lets gzip find the repeats.
+        // Sort the keys, because lines with the same key order compress better.
         json.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         guard let data = try? json.encode(line) + [UInt8(ascii: "\n")] else {
             throw closeWithError("a value is not a number")
@@ -84,7 +84,7 @@ package final class RecordingWriter: @unchecked Sendable {
 
 /// A recording that was read from a file.
 package struct Recording: Sendable {
-    /// No valid recording has a line of this many bytes.
+    /// The maximum length of a line in bytes. A file with a longer line is rejected as not being a recording.
     private static let maxLineBytes = 64 << 20
 
     package let broker: String

@@ -57,9 +57,9 @@ struct RecordingLine: Codable {
     var nodes: Part<[NodeInfo]>?
     /// The page of queues, with each queue replaced by its row number.
     var queues: Part<Page<Int>>?
-    /// By row number, the queues that are new or whose settings have changed. `figures` likewise has the changed
-    /// figures.
+    /// The queues that are new or whose settings have changed, keyed by row number.
     var shapes: [Int: QueueInfo]?
+    /// The figures of the queues whose figures have changed, keyed by row number.
     var figures: [Int: [Double?]]?
     var depthsAt: Double?
     var exchanges: Part<Page<ExchangeInfo>>?
@@ -69,7 +69,7 @@ struct RecordingLine: Codable {
     var faults: Part<FaultState>?
     var leadership: Part<[QueueLeadership]>?
     var cluster: [ClusterNode]?
-    /// The rest of what is known of the cluster.
+    /// The state of the cluster without its nodes, which are stored in `cluster`.
     var network: Cluster?
     /// `sides` and `signals` are written for other programs. A replay does not read them.
     var sides: [[String]]?
@@ -84,8 +84,8 @@ struct RecordingLine: Codable {
 
 /// Turns moments into lines.
 struct RecordingEncoder {
-    /// While the number of problems is unchanged, they are written again only after a pause. The pause is the number of
-    /// problems divided by this value, in seconds.
+    /// Limits how often the problems are rewritten while their number is unchanged. The minimum pause is `count /
+    /// problemsPerSecondOfPause` seconds: 5 s for 50 problems.
     private static let problemsPerSecondOfPause = 10
 
     private var lastMoment: Moment?
@@ -136,7 +136,8 @@ struct RecordingEncoder {
         return line
     }
 
-    // The more problems there are, the less often their figures are written.
+    /// Returns whether this line should include the problems. They are written at once if their number has changed.
+    /// Other changes are written after a pause that grows with the number of problems.
     private func shouldWriteProblems(of state: MonitorState) -> Bool {
         guard let writtenProblems else { return true }
         guard writtenProblems.revision != state.problems.revision else { return false }

@@ -45,11 +45,12 @@ package struct StateHistory: Sendable {
     private static let chartTime = Duration.seconds(70)
     /// The time between two moments while lists are stalled or a probe runs.
     private static let busyInterval = Duration.seconds(1)
-    /// This many moments are kept whatever their size.
+    /// The minimum number of moments that are kept, even if they exceed ``maxSize``.
     private static let minMoments = 4
     /// A moment counts as near an event for this long after it.
     private static let eventReach = Duration.seconds(10)
-    /// Dropping a moment near an event costs this many times as much as dropping another.
+    /// The weight of a moment near an event, relative to any other moment, when one is chosen to be dropped. A high
+    /// weight keeps such moments longer.
     private static let eventWeight = 100.0
     /// A moment keeps at most this many events, including those that it takes over from dropped moments.
     private static let maxEventsPerMoment = 400
@@ -169,17 +170,20 @@ package struct StateHistory: Sendable {
             let fitsInHistory = index + History.overviewCapacity > targetIndex
             guard fitsInHistory else { continue }
             var currentState = moment.state
-            if currentState.time >= chartStart,
-                index == targetIndex || currentState.queues.sampledAt != previousState?.queues.sampledAt
-            {
+            // Expanding the queues is costly, so do it only where the charts or the returned state need them.
+            let isInChartTime = currentState.time >= chartStart
+            let hasNewQueueList = currentState.queues.sampledAt != previousState?.queues.sampledAt
+            let needsQueues = index == targetIndex || hasNewQueueList
+            if isInChartTime, needsQueues {
                 currentState.queues.value?.items = CompactQueue.expanding(moment.queues)
                 if let (page, time) = currentState.exchanges.news(since: previousState?.exchanges) {
                     history.record(exchanges: page.items, at: time)
                 }
             }
-            if currentState.time >= chartStart {
+            if isInChartTime {
                 var timeline = moment.timeline
-                // If an event was reported twice, the later text is the complete one.
+                // Merge all events together with the last moment. If an event was reported twice, its later and more
+                // complete text is then the one that is kept.
                 timeline.events = index == targetIndex ? events : []
                 clusterLog.merge(timeline, isPolled: !currentState.recordsTimeline)
             }
@@ -194,15 +198,16 @@ package struct StateHistory: Sendable {
         return fullState
     }
 
-    /// Goes to a moment, and returns its state. `now` is the state to come back to.
+    /// Makes the moment at index `place` the one on the screen, and returns its state. `now` is the current live state,
+    /// which is restored when the user returns to the present.
     package mutating func show(_ place: Int, from now: MonitorState?) -> MonitorState {
         if shownTime == nil { present = now }
         shownTime = moments[place].state.time
         return state(at: place)
     }
 
-    /// Goes some moments back or forward. Returns the state to show, or nil if there is none in that direction. Going
-    /// forward from the last moment leads to the present, if there is one.
+    /// Moves `step` moments forward, or back if it is negative. Returns the state to show, or nil if there is none in
+    /// that direction. Going forward from the last moment leads to the present, if there is one.
     package mutating func step(_ step: Int, from now: MonitorState) -> MonitorState? {
         // The present is the last moment, unless a newer state is still pending.
         let presentIndex = pendingState == nil ? moments.count - 1 : moments.count

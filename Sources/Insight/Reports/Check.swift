@@ -66,7 +66,8 @@ package struct Check {
         return Check(monitor, muting: muting(monitor), vhost: vhost)
     }
 
-    /// Whether waiting is useless: everything was read, or the broker is stuck on a known node, divided or gone.
+    /// Whether waiting longer would bring no more data. That is so if everything was read, if the broker's lists hang
+    /// because of an identified node, or if the broker is divided or unreachable.
     private static func expectsNoMoreData(_ monitor: MonitorState, unread: [Gap]) -> Bool {
         let cluster = monitor.cluster
         if cluster.hasHangingLists { return !cluster.isWaitingForUnknownNode }
@@ -107,16 +108,19 @@ package struct Check {
             guard vhost != nil || areAllVhostsClosed else { continue }
             return .forbidden("vhost '\(names[0])'", tagNeeded: nil)
         }
-        // Data that is still being read counts as a failure unless `timeoutMessage` reports it.
-        let failingGap = verdict.notChecked.first { $0.isInProgress ? timeoutMessage == nil : $0.isEssential }
+        let failingGap = verdict.notChecked.first { gap in
+            // Data that is still being read counts as a failure unless `timeoutMessage` reports it.
+            if gap.isInProgress { return timeoutMessage == nil }
+            return gap.isEssential
+        }
         guard let gap = failingGap else { return nil }
         if monitor.cluster.hasHangingLists { return .timedOut(monitor.endpoint, after: monitor.time) }
         return monitor.surveyError ?? monitor.nodes.error
             ?? .unreachable(monitor.endpoint, reason: "\(gap.subject): \(gap.reason)")
     }
 
-    /// The unmuted problems of at least some severity; none if `least` is nil. An unreachable broker is a ``failure``
-    /// instead.
+    /// The unmuted problems whose severity is at least `least`; empty if `least` is nil. An unreachable broker is left
+    /// out, because it is reported as a ``failure``.
     package func problems(from least: Problem.Severity?) -> [Verdict.Line] {
         guard let least else { return [] }
         return (verdict.alarms + verdict.notes).filter { $0.severity >= least && $0.problem.kind != .brokerUnreachable }

@@ -13,7 +13,7 @@ extension DrillReport {
         return verdict.rawValue + (skippedCount > 0 && verdict == .holds ? ", \(skippedCount) skipped" : "")
     }
 
-    /// How a line stands out. A step that is still running has no verdict.
+    /// The style in which a line is drawn. The verdict is nil for a step that is still running.
     package enum Tone { case plain, dim, verdict(Verdict?) }
 
     /// Formats the experiments and problems as lines of `width` columns. `wrap` breaks a text at a number of columns.

@@ -10,7 +10,7 @@ package struct EventHistory: Sendable {
     /// If many problems begin or end at once, only this many are listed individually.
     private static let maxAtOnce = 20
 
-    /// In the order in which they became known.
+    /// The events, in the order in which they became known.
     package private(set) var events: [LoggedEvent] = []
     /// The events that have not been written to a file yet.
     private var unsaved: [LoggedEvent] = []
@@ -24,12 +24,12 @@ package struct EventHistory: Sendable {
     private var revision = 0
     /// The highest severity that each open problem has reached.
     private var problems: [Problem.Key: Problem.Severity] = [:]
-    /// The sides of the cluster's partition.
+    /// The sides of the current network partition as text, such as "mq-1 | mq-2 mq-3"; nil if there is none.
     private var partition: String?
 
     package init() {}
 
-    /// Takes the events of earlier consoles, or of a recording.
+    /// Inserts events from earlier console sessions, or from a recording, before the current events.
     package mutating func restore(_ earlier: [LoggedEvent]) { events = earlier + events }
 
     package mutating func takeUnsaved() -> [LoggedEvent] {

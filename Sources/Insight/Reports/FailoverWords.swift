@@ -26,7 +26,7 @@ package enum FailoverWords {
             ? span(milliseconds) + "…" : tenths(milliseconds / 1_000) + " s…"
     }
 
-    /// The time after the incident, seconds: "+0.084", "-0.100", "+123.4".
+    /// Formats a time relative to the incident as signed seconds: "+0.084", "-0.100", "+123.4".
     package static func offset(_ milliseconds: Double, precision: Double) -> String {
         let sign = milliseconds < 0 ? "-" : "+"
         let value = abs(milliseconds)
@@ -45,7 +45,7 @@ package enum FailoverWords {
     /// The time of an incident: "11:02:14.000", or "between 11:02:12 and 11:02:14" if it is not known better.
     package static func clock(of incident: Incident, _ timeline: FailoverTimeline, on clock: LocalClock) -> String {
         guard incident.earliest < incident.at else { return clock.time(timeline.wallClock, decimals: 3) }
-        // Whole seconds: the first rounded down, the last up.
+        // Round the earliest time down and the latest time up to whole seconds, so that the range stays true.
         let first = (timeline.wallClock - (incident.at - incident.earliest) / 1_000).rounded(.down)
         let last = timeline.wallClock.rounded(.up)
         return "between \(clock.time(first)) and \(clock.time(last))"

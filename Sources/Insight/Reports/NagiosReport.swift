@@ -52,7 +52,7 @@ package struct NagiosReport {
         }.joined(separator: " ")
     }
 
-    /// The first line has the state. Names may contain control characters.
+    /// The plugin's output: a status line, followed by the details. Names in it may contain control characters.
     package var lines: [String] {
         // Replace pipes, because Nagios treats whatever follows a pipe as performance data.
         func plain(_ text: String) -> String { text.replacing("|", with: "¦") }

@@ -10,11 +10,12 @@ package struct NodeGate {
         case caughtUp = "caught up"
     }
 
-    /// How long to look for an answer.
+    /// The time limits for observing the node.
     package struct Times {
-        /// The answer cannot be yes before this time, so that a node that keeps failing is noticed.
+        /// The minimum time for which the node is observed before the answer can be yes, so that a node that keeps
+        /// failing is noticed.
         let observation: Duration
-        /// How much longer to wait for a yes.
+        /// How long to keep waiting for the answer to become yes after `observation` has passed.
         let wait: Duration
         /// How long to keep waiting after `wait` has passed, if a slow broker has not sent its data yet.
         let timeout: Duration
@@ -39,7 +40,8 @@ package struct NodeGate {
         objections.first.map { $0.answer == .unavailable ? "no" : $0.answer.rawValue } ?? "yes"
     }
 
-    /// Judges a state in which `census` was polled. Mutes and the chosen virtual host play no part.
+    /// Answers the question from a monitor's state and its census of the queues. Muted problems and the chosen virtual
+    /// host do not affect the answer.
     package init(
         _ question: Question, node: String, accepting risks: [StopCheck.Risk], _ state: MonitorState,
         census: Sample<ReplicaCensus>

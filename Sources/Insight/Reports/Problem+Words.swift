@@ -9,10 +9,10 @@ extension Problem {
         ([.user, .vhost].contains(subject.type) ? subject.type.rawValue + " " : "") + subject.title
     }
 
-    /// "orders: no consumer: 12 ready"
+    /// The problem's subject and summary without a full stop, such as "orders: no consumer: 12 ready".
     var clause: String { (subject == .broker ? "" : "\(title): ") + summary }
 
-    /// "orders: no consumer: 12 ready."
+    /// The problem's subject and summary with a full stop, such as "orders: no consumer: 12 ready."
     package var sentence: String { clause + "." }
 
     /// How long the problem has lasted at the monitor's `time`: "2m", or ">2m" if it began before the earliest
@@ -30,7 +30,8 @@ extension Problem.Severity {
 }
 
 extension Verdict {
-    /// "1 critical" and "2 warnings", without those that are 0.
+    /// The number of critical problems and of warnings, each with a text such as "1 critical" or "2 warnings". A count
+    /// of zero is left out.
     package func counts(where isCounted: (Line) -> Bool = { _ in true }) -> [(
         count: Int, text: String, severity: Problem.Severity
     )] {

@@ -12,7 +12,7 @@ package struct PrometheusReport {
     package private(set) var lines: [String] = []
     private let broker: String
 
-    /// A check that could not begin. It has no counts, because they are not known.
+    /// Creates the report for a check that could not begin. It has no problem counts, because they are not known.
     ///
     /// - Parameter broker: The label that keeps the series of several brokers apart.
     package init(failureOf broker: String) {
@@ -20,7 +20,8 @@ package struct PrometheusReport {
         addSuccess(false)
     }
 
-    /// An incomplete check lists the problems that it has found, but has no counts.
+    /// Creates the report for a check. If the check is incomplete, the report lists the problems that were found, but
+    /// omits the counts.
     package init(_ check: Check, broker: String) {
         self.broker = broker
         let isComplete = check.failure == nil && check.timeoutMessage == nil

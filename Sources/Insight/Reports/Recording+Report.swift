@@ -52,13 +52,16 @@ private struct Report {
     /// The table lists a node that was starting, or whose state was unknown, if that lasted at least this long.
     private static let minNotableStart: Milliseconds = 1_000
     private static let minNotableUnknown: Milliseconds = 5_000
-    /// A shorter absence is only a transition between two states, and is left out of the summary.
+    /// The minimum length of a node's absence for it to be named in the summary. A shorter one is usually only a
+    /// transition between two states.
     private static let minLongAbsence: Milliseconds = 3_000
-    /// A start time is given as "before" if the real one may be more than this much earlier.
+    /// The maximum uncertainty of a start time that is printed as exact. If the real start may be earlier by more than
+    /// this, the report says "before" that time.
     private static let maxBeginError: Milliseconds = 3_000
     /// A period lasted "to the end" if it was last seen within this time of the end.
     private static let endTolerance: Milliseconds = 12_000
-    /// The length of a period without an end is unknown unless it was seen for this long.
+    /// The minimum time for which a period without a known end must have been observed for its length to be reported. A
+    /// shorter one lasted "an unknown time".
     private static let minKnownLength: Milliseconds = 100
     /// A period without fresh rates and lists is reported under "Not measured" if it was longer than this.
     private static let minStaleTime = Duration.seconds(10)
@@ -137,7 +140,7 @@ private struct Report {
         return "Longest outage: \(longest.words)."
     }
 
-    /// A few lines, for a ticket.
+    /// The bullet points at the top of the report, short enough to paste into a ticket.
     private func summary(_ nodes: [Absence], _ queues: [QueueOutage]) -> [String] {
         let lines: [[String?]] = [
             [nodesSentence(nodes), unobservedSentence],
@@ -377,7 +380,7 @@ private struct Report {
     }
 
     /// What each failure did to each watched queue. A timeline keeps only a minute of confirms, so each failure is read
-    /// from the state at its own time.
+    /// from a state that was recorded shortly after it.
     private var queues: [QueueOutage] {
         guard !log.isPolled else { return polledQueues }
         let incidents = log.incidents
@@ -394,7 +397,8 @@ private struct Report {
         }
     }
 
-    /// The timeline of an incident, from the last moment before `until`, but from none before the incident.
+    /// The timeline of an incident, built from the last recorded moment before `until`. If that moment precedes the
+    /// incident, the first moment after the incident began is used instead.
     private func failoverTimeline(of incident: Incident, until: Milliseconds) -> FailoverTimeline {
         let allMoments = recording.past.moments
         let lastIndexOfIncident = allMoments.lastIndex { $0.timeline.now < until } ?? 0

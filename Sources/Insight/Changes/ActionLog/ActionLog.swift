@@ -56,10 +56,10 @@ package struct ActionLog: Sendable {
         return unfinishedMoves
     }
 
-    /// Signal 0 only checks whether a process exists.
+    /// Whether no process has this id any more. Sending signal 0 only checks whether the process exists.
     private static func hasEnded(_ process: Int32) -> Bool { kill(process, 0) != 0 && errno == ESRCH }
 
-    /// How much of the end of the file is searched for interrupted moves.
+    /// The number of bytes at the end of the file that are searched for interrupted moves.
     private static let readBytes: UInt64 = 1 << 20
 }
 

@@ -19,7 +19,7 @@ package struct ActionRecord: Codable, Hashable, Sendable {
     package var time: String
     /// The address of the endpoint, without user and password.
     package var endpoint: String
-    /// "declare", "purge", "delete", "bind", "publish to" …
+    /// The verb of the change, such as "declare", "purge", "delete", "bind" or "publish to".
     package var action: String
     /// The kind of object: "queue", "exchange", "binding", "policy" …
     package var kind: String
@@ -36,7 +36,7 @@ package struct ActionRecord: Codable, Hashable, Sendable {
     package var outcome: Outcome
     /// How many messages were removed, read or moved, if the broker reported it.
     package var count: Int?
-    /// Why it did not happen.
+    /// Why the change failed or did not finish; nil if there was no error.
     package var error: String?
     /// Descriptions of the messages that the broker may have dropped because of the change, and of where a copy of them
     /// is.

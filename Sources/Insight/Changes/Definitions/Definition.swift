@@ -60,7 +60,7 @@ package struct Definition: Hashable, Sendable {
     }
 
     package let id: ID
-    /// What is compared. A field with its default value is left out.
+    /// The values by which two versions of the item are compared. A field that has its default value is left out.
     package var fields: [String: JSONValue]
     package var content: Content
 
@@ -104,7 +104,8 @@ extension BrokerDefinitions {
             + (policies ?? []).map(\.vhost) + (parameters ?? []).map(\.vhost)
     }
 
-    /// Whether they include the list for a kind of item. A file without that list says nothing about such items.
+    /// Whether the definitions include the list for a kind of item. A file without that list says nothing about such
+    /// items.
     package func has(_ kind: Definition.Kind) -> Bool {
         switch kind {
         case .vhost, .vhostSetting: vhosts != nil

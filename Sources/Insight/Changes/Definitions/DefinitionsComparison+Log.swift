@@ -21,7 +21,7 @@ extension DefinitionsComparison {
         Dictionary(grouping: differences.filter(\.isSent), by: \.item.id.kind.noun).mapValues { .integer($0.count) }
     }
 
-    /// Imports the differences, with the two lines in the action log that the console writes for an import.
+    /// Imports the differences, and writes a line to the action log before and after the import, as the console does.
     package func send(to endpoint: any Inspecting, log: ActionLog) async throws {
         let target = ObjectID(vhost: request.vhost ?? "", name: request.source.name)
         let record = ActionRecord(

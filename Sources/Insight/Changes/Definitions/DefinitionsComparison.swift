@@ -75,7 +75,8 @@ package struct DefinitionsComparison: Hashable, Sendable {
 
     /// Compares the broker's items with the source's, and records each as equal or as a difference.
     private mutating func compareItems(_ ids: [Definition.ID], with sourceItems: [Definition.ID: Definition]) {
-        // In the order of the IDs, each item comes after those that it depends on.
+        // The IDs are sorted so that each item comes after the items that it depends on, such as its vhost. Those are
+        // therefore already in `sentItems` when the item is checked.
         var sentItems: [Definition.ID: Definition] = [:]
         for id in ids {
             let user = (sourceItems[id] ?? brokerItems[id])?.user
@@ -103,6 +104,8 @@ package struct DefinitionsComparison: Hashable, Sendable {
         switch (old?.content, new?.content) {
         case (.setting(.user(let stored))?, .setting(.user(var user))?):
             guard user.password != nil || user.passwordHash != stored.passwordHash else { return }
+            // Salted hashes differ even for equal passwords, so keep the broker's password unless the user asked to
+            // import passwords. In that case, add a placeholder field so that the change shows as a difference.
             if !request.takesPasswords {
                 saltedUsers.append(user.name)
                 user.password = nil
@@ -116,8 +119,10 @@ package struct DefinitionsComparison: Hashable, Sendable {
             }
         case (_, .queue(var queue)?):
             let defaultType = defaultQueueType(in: queue.vhost, sent)
-            let isClassic = old?.fields["type"] == "classic" || !queue.durable || queue.autoDelete
-            let type = queue.queueType ?? (isClassic ? "classic" : defaultType)
+            // A queue without a type gets the vhost's default type, unless it already exists as a classic queue, or is
+            // transient or auto-delete, which only a classic queue can be.
+            let mustBeClassic = old?.fields["type"] == "classic" || !queue.durable || queue.autoDelete
+            let type = queue.queueType ?? (mustBeClassic ? "classic" : defaultType)
             Self.setTypeArgument(of: &queue, to: type, defaultType: defaultType)
             new?.fields["type"] = .string(type)
             new?.content = .queue(queue)

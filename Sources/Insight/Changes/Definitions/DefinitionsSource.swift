@@ -167,7 +167,7 @@ package struct DefinitionsSource: Hashable, Sendable {
         }
     }
 
-    /// How much it holds: "3 queues, 1 exchange, 2 bindings, 2 users".
+    /// The number of items of each main kind, such as "3 queues, 1 exchange, 2 bindings, 2 users".
     package var contents: String {
         [
             (definitions.queues?.count, "queue"), (definitions.exchanges?.count, "exchange"),
@@ -198,7 +198,7 @@ package struct OtherBroker: Hashable, Sendable {
     /// The password for a URL.
     package var password: String?
 
-    /// Whether it is named by a URL.
+    /// Whether ``name`` is a URL rather than the name of a context.
     package var isURL: Bool { name.contains("://") }
 
     /// A context by its name, or a URL with its login.
@@ -213,7 +213,8 @@ extension BrokerDefinitions.Declaration {
     /// Whether its name is reserved for the broker, so that no import declares it.
     package var isReserved: Bool { name.isEmpty || name.hasPrefix("amq.") }
 
-    /// The type of a queue; nil if it names none. RabbitMQ since 3.13 has it in a field and among the arguments.
+    /// The type of a queue; nil if the declaration names none. Since 3.13, RabbitMQ exports the type both in the `type`
+    /// field and in the `x-queue-type` argument.
     package var queueType: String? { arguments["x-queue-type"]?.stringValue ?? type }
 }
 

@@ -64,9 +64,9 @@ package struct Difference: Hashable, Sendable {
         // The values look the same, as 5 and "5" do, or differ only in what is hidden.
         let oldJSON = old?.hidingPasswords.json
         let newJSON = new?.hidingPasswords.json
-        return oldJSON == newJSON || JSONValue.isSecret(name)
-            ? Field(name: name, here: oldText, source: "a different password")
-            : Field(name: name, here: oldJSON, source: newJSON)
+        let differsOnlyInPassword = oldJSON == newJSON || JSONValue.isSecret(name)
+        if differsOnlyInPassword { return Field(name: name, here: oldText, source: "a different password") }
+        return Field(name: name, here: oldJSON, source: newJSON)
     }
 
     private static func displayText(of value: JSONValue?, inField name: String) -> String? {
@@ -75,10 +75,10 @@ package struct Difference: Hashable, Sendable {
         return value == "" ? "\"\"" : "\(value.hidingPasswords)"
     }
 
-    /// Whether an import sends it.
+    /// Whether an import would send this item to the broker.
     package var isSent: Bool { verdict == .added || verdict == .changed }
 
-    /// Its fields in one line: "max-length: 5 → 9" or "type=quorum".
+    /// The differing fields in one line, such as "max-length: 5 → 9" or "type=quorum".
     package var details: String {
         fields.map { field in
             let name = field.name == "value" ? nil : field.name

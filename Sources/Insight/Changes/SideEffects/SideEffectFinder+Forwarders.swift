@@ -110,10 +110,11 @@ extension SideEffectFinder {
     private mutating func warnOfDeletedEnds(of shovel: Forwarder) {
         let source = endIfDeleted(shovel.source)
         if let source, source.isLocal {
-            warn(
-                shovel.declares(source)
-                    ? .shovelRedeclares(queue: source.id.name) : .shovelStalls(target: source.title), of: shovel.id.name
-            )
+            if shovel.declares(source) {
+                warn(.shovelRedeclares(queue: source.id.name), of: shovel.id.name)
+            } else {
+                warn(.shovelStalls(target: source.title), of: shovel.id.name)
+            }
         }
         guard let target = endIfDeleted(shovel.destination) else { return }
         // If the deleted object is the shovel's local source, a remote destination of the same name is on another
@@ -127,9 +128,10 @@ extension SideEffectFinder {
         let vhosts = Set(edits.removedBindings.map(\.vhost.exact))
         guard !vhosts.isEmpty else { return }
         for forwarder in try visibleForwarders().all {
-            guard let target = forwarder.destination, !target.isQueue, vhosts.contains(target.id.vhost.exact),
-                endIfDeleted(target) == nil, try losesLastQueue(target.id, key: target.key)
-            else { continue }
+            guard let target = forwarder.destination, !target.isQueue else { continue }
+            // Skip a destination that is itself deleted. `findForwardersOfDeletedObjects` reports that case.
+            let mayLoseBindings = vhosts.contains(target.id.vhost.exact) && endIfDeleted(target) == nil
+            guard mayLoseBindings, try losesLastQueue(target.id, key: target.key) else { continue }
             let title = "\(target.title), which loses its last queue"
             if forwarder.kind == .shovel {
                 warn(target.isLocal ? .shovelDrops(target: title) : .shovelMayLoseTarget(title), of: forwarder.id.name)
@@ -157,6 +159,7 @@ extension SideEffectFinder {
         return deletedIDs.contains(end.id) ? end : nil
     }
 
+    /// Returns the warning that describes what a shovel will do once its destination has been deleted.
     private func warning(for shovel: Forwarder, without target: Forwarder.End) -> SideEffects.Warning {
         guard target.isLocal else { return .shovelMayLoseTarget(target.title) }
         guard target.isQueue else { return .shovelStalls(target: target.title) }

@@ -34,6 +34,8 @@ extension SideEffectFinder {
         try topology.connections().contains { $0.user.exact == user.exact && $0.vhost.exact == vhost.exact }
     }
 
+    /// Warns about each exchange to which a connected user may publish now, but not once the write permission is
+    /// changed to `expression`.
     private mutating func limitWriting(by user: String, in vhost: String, to expression: String) throws(Part) {
         guard expression != ".*", try isConnected(user, to: vhost),
             let oldPermission = try topology.permissions(in: vhost).first(where: { $0.user.exact == user.exact })
@@ -60,6 +62,7 @@ extension SideEffectFinder {
             try topology.vhosts().contains(where: { $0.name.exact == vhost.exact && $0.defaultQueueType != type })
         else { return }
         for queue in try topology.queues(in: vhost) where queue.type == .classic && queue.durable == true {
+            // The default queue type does not apply to exclusive or auto-delete queues.
             if queue.exclusive != true, queue.autoDelete != true { warn(.defaultQueueType, of: queue.name) }
         }
     }

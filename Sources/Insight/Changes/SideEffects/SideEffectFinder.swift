@@ -15,8 +15,8 @@ struct SideEffectFinder {
         let key: String?
         let count: Int
         var isExact = true
-        /// The queues that have already dead-lettered these messages. They are not delivered to again, which ends a
-        /// cycle.
+        /// The queues that have already dead-lettered these messages. The messages are not delivered to these queues
+        /// again, which ends a dead-letter cycle.
         var origins: Set<QueueID> = []
     }
 
@@ -267,10 +267,11 @@ struct SideEffectFinder {
     /// `listedCount` is the number of consumers that the broker lists for it.
     private mutating func cancel(_ consumers: [ConsumerInfo], of listedCount: Int, on queue: QueueInfo) throws(Part) {
         let expires = QueueRules(queue).expires
-        guard queue.autoDelete == true || expires != nil, let figures = try topology.queueWithStatistics(queue.id),
-            // Use the lower count, because RabbitMQ keeps listing a consumer for a while after it is gone.
-            consumers.count >= min(listedCount, figures.consumers ?? .max)
-        else { return }
+        let isDeletedWhenUnused = queue.autoDelete == true || expires != nil
+        guard isDeletedWhenUnused, let figures = try topology.queueWithStatistics(queue.id) else { return }
+        // Use the lower count, because RabbitMQ keeps listing a consumer for a while after it is gone.
+        let currentConsumerCount = min(listedCount, figures.consumers ?? .max)
+        guard consumers.count >= currentConsumerCount else { return }
         if queue.autoDelete == true {
             effects.autoDeleteQueues.append(figures)
         } else if let expires {
@@ -287,11 +288,11 @@ struct SideEffectFinder {
         // A queue gets its messages back before it is deleted, and dead-letters the excess. The exception is an
         // auto-delete queue on RabbitMQ, which is deleted first.
         let isDeletedFirst = try topology.broker().product == .rabbitMQ && queue.autoDelete == true
-        if edits.deletedQueues.contains(id), rules.deadLetterExchange == nil || isDeletedFirst {
-            return
-        }
+        let deadLettersExcess = rules.deadLetterExchange != nil && !isDeletedFirst
+        if edits.deletedQueues.contains(id), !deadLettersExcess { return }
         // A prefetch count of 0 means no limit.
         let prefetchLimits = consumers.map { consumer in consumer.prefetchCount.flatMap { $0 > 0 ? $0 : nil } ?? .max }
+        // The consumers hold at most their prefetch limits, and no more than the queue has unacknowledged.
         let requeuedCount = min(prefetchLimits.saturatedSum, queue.messagesUnacknowledged ?? 0)
         if requeuedCount > 0 { try add(requeuedCount, to: queue, rules, isExact: false) }
     }
@@ -331,7 +332,7 @@ struct SideEffectFinder {
         }
         for (policy, _) in before.ignoredPolicies + after.ignoredPolicies { warn(.unknownPattern, of: policy.name) }
         for (id, rules) in newlyLimitedQueues {
-            // Adding no messages records only what the new limit pushes out.
+            // Add zero messages, to record only how many of the existing ones the new limit pushes out.
             if let queue = try topology.queueWithStatistics(id) { try add(0, to: queue, rules, isExact: true) }
         }
     }
@@ -414,6 +415,7 @@ struct SideEffectFinder {
         var overflow = effects.overflows[queue.id] ?? SideEffects.Overflow()
         overflow.count = [overflow.count, excess].saturatedSum
         let hasConsumers = (queue.consumers ?? 0) != 0
+        // The count is only an estimate if it depends on message sizes, or if consumers may take messages meanwhile.
         overflow.isExact = overflow.isExact && isExact && rules.maxBytes == nil && !hasConsumers
         if let exchange = rules.deadLetterExchange {
             let batch = Batch(
@@ -472,7 +474,8 @@ struct SideEffectFinder {
         }
     }
 
-    /// Whether an exchange leads to a queue now, and to none after the changes. A nil key stands for any.
+    /// Whether messages published to an exchange reach a queue now, but would reach none after the changes. A nil `key`
+    /// stands for any routing key.
     func losesLastQueue(_ exchange: ObjectID, key: String?) throws(Part) -> Bool {
         let batch = Batch(exchange: exchange, key: key, count: 1)
         guard try targets(of: batch).isEmpty else { return false }
@@ -480,7 +483,7 @@ struct SideEffectFinder {
         return try !finderWithoutChanges.targets(of: batch).isEmpty
     }
 
-    /// The queues that a batch may reach, each with whether it certainly does.
+    /// The queues that a batch may reach. The value is true if the batch is certain to reach that queue.
     private func targets(of batch: Batch) throws(Part) -> [QueueID: Bool] {
         func id(_ name: String) -> ObjectID { ObjectID(vhost: batch.exchange.vhost, name: name) }
         let route = try Route(from: batch.exchange.name, keys: batch.key.map { [Array($0.utf8)] }) {

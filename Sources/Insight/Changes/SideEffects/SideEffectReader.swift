@@ -10,7 +10,7 @@ struct SideEffectReader {
     /// The audit is skipped in a vhost with more queues than this. It reads every queue and binding, which would delay
     /// each dialog by seconds.
     private static let maxAuditedQueues = 2_000
-    /// The policy keys with which a queue drops messages.
+    /// The policy keys that can make a queue drop messages.
     private static let limitKeys = ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit"]
 
     let endpoint: any Inspecting
@@ -87,7 +87,8 @@ struct SideEffectReader {
     private func addPlans(ofMoves orders: [MoveOrder], after edits: TopologyEdits, to effects: inout SideEffects)
         async throws(EndpointError)
     {
-        // When several queues are only saved, skip their individual plans, each of which would read the whole vhost.
+        // If the orders only save several queues to files, skip their individual plans, because each plan would read
+        // the whole vhost.
         if orders.count > 1, orders.allSatisfy({ !$0.publishes && $0.safetyCopies != nil }) {
             effects.planWarnings += try await OtherProtocol.warnings(saving: orders.map(\.from), at: endpoint)
             return
@@ -194,7 +195,8 @@ extension Change {
 }
 
 extension SideEffects {
-    /// Whether another side effect says the same as a finding, and more exactly.
+    /// Whether these side effects already report the problem that an audit finding describes, in which case the less
+    /// precise finding is left out.
     fileprivate func alreadyNames(_ finding: Finding) -> Bool {
         let subject = finding.subject.id
         if finding.rule == .dropHead { return overflows[subject] != nil }

@@ -68,7 +68,7 @@ package struct SideEffects: Hashable, Sendable {
     var findings: [Finding] = []
     /// The audit warnings that the user should expect, because they follow from the settings chosen for a new queue.
     var expectedFindings: [Finding] = []
-    /// What could not be read, each with the reason.
+    /// Descriptions of the data that could not be read for the prediction, each including the reason.
     var notChecked: Set<String> = []
 
     /// The messages that wait in the queue that a shovel or a federation link has declared for itself.
@@ -80,7 +80,8 @@ package struct SideEffects: Hashable, Sendable {
 
     /// Whether the side effects are harmless enough that the user need not confirm them.
     package var isHarmless: Bool {
-        // Copy only the fields that need no confirmation. The copy is equal if all other fields are empty.
+        // Build a value that has only the fields that need no confirmation. It equals `self` exactly if all other
+        // fields are empty.
         let harmless = SideEffects(
             mayResend: mayResend, planDetails: planDetails, expectedFindings: expectedFindings, notChecked: notChecked)
         return self == harmless

@@ -11,7 +11,7 @@ struct TopologyEdits {
 
     /// New queues, and those that replace a converted one.
     var newQueues: [QueueID: QueueInfo] = [:]
-    /// New exchanges. Each counts only if no exchange has its name yet.
+    /// The exchanges that are declared. A declaration is ignored if an exchange with that name already exists.
     var newExchanges: [ObjectID: ExchangeInfo] = [:]
     var newBindings: [BindingInfo] = []
     var deletedQueues: Set<QueueID> = []

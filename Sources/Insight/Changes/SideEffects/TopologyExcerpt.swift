@@ -30,10 +30,11 @@ struct TopologyExcerpt: Sendable {
         let plan: Result<ConversionPlan, EndpointError>
     }
 
-    /// How many queues, or lists of bindings, are requested one by one. Beyond that, listing the whole vhost is
-    /// cheaper.
+    /// The maximum number of queues, or of lists of bindings, that are requested individually. Beyond that, listing the
+    /// whole vhost is cheaper.
     private static let maxSingleReads = 6
-    /// How many owners of exclusive queues are requested. RabbitMQ's lists do not name them, so each costs a request.
+    /// The maximum number of exclusive queues whose owner is requested. RabbitMQ's lists do not name the owners, so
+    /// each costs a request.
     private static let maxOwnerReads = 40
 
     /// The connection that owns each exclusive queue; nil if the broker does not report it.
@@ -60,7 +61,7 @@ struct TopologyExcerpt: Sendable {
     private var allForwarders: Forwarders?
     private var capabilities: EndpointCapabilities?
     private var plans: [[QueueID]: [Conversion]] = [:]
-    /// The parts that could not be read ahead. They are not requested a second time.
+    /// The parts whose prefetch failed, with the errors. They are not requested a second time.
     private var failures: [Part: EndpointError] = [:]
     /// The parts that count as empty because the user may not read them, each with the reason.
     private(set) var unreadable: Set<String> = []
@@ -129,7 +130,7 @@ struct TopologyExcerpt: Sendable {
         return try policies(in: vhost).first { !$0.isOperator && $0.name.exact == name.exact }?.definition ?? [:]
     }
 
-    /// Every queue of a vhost, by name and without statistics.
+    /// Every queue of a vhost, sorted by name and without statistics.
     func queues(in vhost: String) throws(Part) -> [QueueInfo] {
         guard let queues = queuesByVhost[vhost] else { throw .queues(vhost) }
         return queues.values.sorted { $0.id < $1.id }
@@ -161,7 +162,7 @@ struct TopologyExcerpt: Sendable {
         throw .owner(queue.id)
     }
 
-    /// Every exchange of a vhost, by name.
+    /// Every exchange of a vhost, sorted by name.
     func exchanges(in vhost: String) throws(Part) -> [ExchangeInfo] {
         guard let exchanges = exchangesByVhost[vhost] else { throw .exchanges(vhost) }
         return exchanges.values.sorted { $0.id < $1.id }
@@ -178,7 +179,7 @@ struct TopologyExcerpt: Sendable {
         return (bindingsByScope[scope] ?? []).filter { !$0.source.isEmpty }
     }
 
-    /// Nil if the broker does not list consumers.
+    /// The consumers of a vhost; nil if the broker does not list them.
     func consumers(in vhost: String) throws(Part) -> [ConsumerInfo]? {
         guard let consumers = consumersByVhost[vhost] else { throw .consumers(vhost) }
         return consumers
@@ -241,7 +242,8 @@ struct TopologyExcerpt: Sendable {
         failures.merge(copy.failures) { $1 }
     }
 
-    /// Treats a part as empty, and returns its name. Returns nil if no prediction is possible without the part.
+    /// Stores an empty value for a part that could not be read, and returns a description of it, such as "the queues of
+    /// vhost a". Returns nil if no prediction is possible without the part.
     private mutating func assumeEmpty(_ part: Part) -> String? {
         switch part {
         case .settings(let id), .figures(let id), .owner(let id):
@@ -314,7 +316,7 @@ struct TopologyExcerpt: Sendable {
             do throws(EndpointError) {
                 consumersByVhost[vhost] = try await endpoint.consumers(vhost: vhost)
             } catch .refused {
-                // RabbitMQ with its statistics switched off.
+                // RabbitMQ refuses to list consumers while its statistics are switched off.
                 consumersByVhost[vhost] = .some(nil)
             }
         case .policies(let vhost): policiesByVhost[vhost] = try await endpoint.allPolicies(vhost: vhost)
@@ -399,7 +401,7 @@ extension Inspecting {
 }
 
 extension BindingScope {
-    /// The queue or exchange; for a whole vhost its name is empty.
+    /// The queue or exchange whose bindings this scope covers. For the scope of a whole vhost, the name is empty.
     fileprivate var end: ObjectID {
         switch self {
         case .toQueue(let id), .fromExchange(let id), .toExchange(let id): id

@@ -9,7 +9,8 @@ struct Precautions: Equatable, Sendable {
     var suspendsLists = false
     /// Whether the broker's statistics may currently count a queue twice.
     var recounts = false
-    /// Whether the questions to single nodes already provide the leaders of the watched queues.
+    /// Whether polling the individual nodes already reveals the leaders of the watched queues, so that no separate
+    /// request is needed.
     var hasLeaders = false
 }
 
@@ -27,15 +28,16 @@ struct ClusterWatch: Sendable {
     /// How long the statistics may count a queue twice. After a partition or a freeze, the old and the new leader both
     /// report the queue for up to two minutes, and RabbitMQ 4.3.6 adds up their figures.
     private static let recountTime = Duration.seconds(150)
-    /// After lists were suspended, cached answers are expected for this many times the length of the suspension.
-    /// RabbitMQ caches an answer for five times as long as it took to compute (`management_db_cache_multiplier`).
+    /// How long RabbitMQ may keep returning cached lists after they were hanging, as a multiple of the time for which
+    /// they hung. RabbitMQ caches an answer for five times as long as it took to compute
+    /// (`management_db_cache_multiplier`).
     private static let cacheFactor = 6
-    /// The state keeps this many of the newest answers of single nodes.
+    /// The maximum number of answers from individual nodes that are kept in ``MonitorState/signals``.
     private static let maxSignals = 128
     /// A list of nodes that takes longer than this is weak evidence of the current state, because the broker may just
     /// be busy.
     private static let maxListTime = Duration.seconds(3)
-    /// After this time the members that single nodes have reported are stale.
+    /// The age at which the queue members reported by individual nodes are marked as stale.
     private static let membersLifetime = Duration.seconds(10)
 
     /// Whether single nodes may be polled. This requires endpoints that support it, and a monitor that runs for long
@@ -65,8 +67,8 @@ struct ClusterWatch: Sendable {
     init(endpoints: Int) { nodeWatch = NodeWatch(endpoints: endpoints) }
 
     /// Whether to poll each node individually. That is unnecessary for Warren's own nodes, which share a process and
-    /// record their own timeline. A lone node at the first of several addresses may be a stray one, so the others are
-    /// polled too.
+    /// record their own timeline. With several configured addresses, all are polled even if only one node is known,
+    /// because that node may have left its cluster.
     private func asksNodes(_ contact: Contact) -> Bool {
         guard mayAskNodes, contact.broker?.product == .rabbitMQ else { return false }
         return observer.cluster.nodes.count > 1 || contact.endpointCount > 1 || !replicatedQueues(contact).isEmpty
@@ -78,7 +80,7 @@ struct ClusterWatch: Sendable {
         return observer.leaderships.filter { $0.type == .quorum && $0.members.count > 1 }
     }
 
-    /// How many of its questions an endpoint has not answered yet.
+    /// The number of questions about the nodes that were sent to an endpoint and are still unanswered.
     func openQuestions(to endpoint: Int) -> Int { nodeWatch.openQuestions(to: endpoint) }
 
     // MARK: Around each event
@@ -95,8 +97,8 @@ struct ClusterWatch: Sendable {
         return slot.sentAt.map { $0 + NodeWatch.lateAfter + scheduler.link.roundTrip }
     }
 
-    /// Takes the precautions that the cluster needs, switches to a better endpoint, and chooses the questions to single
-    /// nodes.
+    /// Updates ``precautions`` from the state of the cluster, switches to a healthier endpoint if there is one, and
+    /// chooses the questions to send to individual nodes.
     mutating func plan(_ contact: inout Contact, _ scheduler: Scheduler, hasOverview: Bool, at now: Duration) -> Plan {
         var plan = Plan()
         if exchange(&hasOtherRelease, with: false) {
@@ -130,7 +132,8 @@ struct ClusterWatch: Sendable {
         return plan
     }
 
-    /// Returns whether everything must be requested again.
+    /// Updates ``precautions``, and switches to a healthier endpoint if there is one. Returns whether the requests in
+    /// flight must be abandoned and everything requested again.
     private mutating func takePrecautions(_ contact: inout Contact, hasReplicatedQueues: Bool, at now: Duration) -> Bool
     {
         let cluster = observer.cluster
@@ -144,7 +147,10 @@ struct ClusterWatch: Sendable {
         guard precautions != previousPrecautions || betterEndpoint != nil else { return false }
         let areListsResumed = previousPrecautions.suspendsLists && !precautions.suspendsLists
         if precautions.suspendsLists, !previousPrecautions.suspendsLists { heldSince = now }
+        // RabbitMQ caches a slow answer for longer, so distrust its lists in proportion to how long they were
+        // suspended.
         if areListsResumed { suspectUntil = max(suspectUntil, now + (now - heldSince) * Self.cacheFactor) }
+        // Reconnect to the same endpoint, so that its real capabilities replace the provisional ones.
         if areListsResumed, contact.hasProvisionalCapabilities { contact.switchEndpoint(to: contact.endpoint) }
         if let betterEndpoint { contact.switchEndpoint(to: betterEndpoint) }
         // Reuse the known capabilities. A request for them would hang too, and they are the same on all nodes of a
@@ -156,7 +162,7 @@ struct ClusterWatch: Sendable {
         return areListsResumed || betterEndpoint != nil
     }
 
-    /// Copies its conclusions into the state.
+    /// Copies the watched queues, the cluster log and the known leaders into the state.
     func write(to state: inout MonitorState, leadershipInterval: Duration, at now: Duration) {
         state.watched = watched
         state.watchedByUser = watchList.added
@@ -166,7 +172,8 @@ struct ClusterWatch: Sendable {
                 (precautions.hasLeaders ? PollingLimits.leadershipInterval : leadershipInterval).inMilliseconds
             state.clusterLog.clients = state.probe?.counts
         } else if state.clusterLog.isPolled {
-            // Until the broker was known, the log followed the console's clock. The timeline has the broker's.
+            // Discard the log that was built from polls before the broker was identified. It uses the console's clock,
+            // whereas the broker's timeline uses the broker's clock.
             state.clusterLog = ClusterLog()
         }
         guard precautions.hasLeaders else { return }
@@ -341,6 +348,8 @@ struct ClusterWatch: Sendable {
         _ timeline: ClusterTimeline, watching requestedQueues: [QueueID]?, _ state: inout MonitorState
     ) {
         let endpointQueues = timeline.watched
+        // If the endpoint's watch list is full and lacks some requested queues, another console has filled it. Watch
+        // that console's queues instead of competing for the list.
         if let requestedQueues, endpointQueues.count >= ClusterTimeline.watchedMax,
             !requestedQueues.allSatisfy(endpointQueues.contains),
             watchList.adopt(queuesOf: endpointQueues)

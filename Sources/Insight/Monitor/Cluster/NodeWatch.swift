@@ -31,8 +31,8 @@ struct NodeWatch: Sendable {
 
         let kind: Kind
         let endpoint: Int
-        /// Distinguishes concurrent questions of the same kind: normally 0, and higher for those sent while an earlier
-        /// one is overdue.
+        /// Distinguishes concurrent questions of the same kind. It is normally 0, and higher for a question that is
+        /// sent while an earlier one is overdue.
         var extra = 0
         var queues: [QueueID] = []
         var nodes: [String] = []
@@ -55,12 +55,12 @@ struct NodeWatch: Sendable {
         var cluster: Cluster
         /// When an answer or a state last changed.
         var changedAt: Duration?
-        /// The quorum queues whose members can be asked for, and those of them that wait for a leader.
+        /// The quorum queues whose members can be requested. `leaderless` has the IDs of those that have no leader.
         var queues: [QueueLeadership]
         var leaderless: [QueueID]
         /// The endpoint that the scheduler uses.
         var endpoint: Int
-        /// Whether the scheduler waits for an answer that is usually quick.
+        /// Whether the scheduler's request for the list of nodes, or its first request to the endpoint, is overdue.
         var isListLate = false
         /// Whether no overview has come yet.
         var isFirstLook = false
@@ -97,7 +97,7 @@ struct NodeWatch: Sendable {
         var neighbours: [String] = []
         /// Whether several nodes answer there, as behind a load balancer.
         var isShared = false
-        /// How many answers in a row have named that node.
+        /// The number of consecutive answers that have named `node`.
         var answers = 0
     }
 
@@ -122,14 +122,17 @@ struct NodeWatch: Sendable {
     fileprivate static let maxQueuesTried = 5
     /// An answer that takes this much longer than the round trip probably waits for a silent node.
     static let lateAfter = Duration.milliseconds(500)
-    /// How long every node is asked after a change.
+    /// How long after a change in the cluster all nodes are polled frequently.
     private static let alertTime = Duration.seconds(20)
-    /// The pause after a question that a node cannot answer, and between two questions for the node behind a URL.
+    /// The pause before retrying a neighbour that has never answered a heartbeat, and before checking again which node
+    /// is behind a URL.
     private static let longPause = Duration.seconds(60)
 
-    /// At most this many questions are sent to a single address in addition to a late one.
+    /// The maximum number of additional questions of one kind in flight while an earlier one is overdue. It applies if
+    /// there is only one address, which may be a load balancer.
     private static let maxExtra = 7
-    /// Up to this many questions of one kind are sent in quick succession, each as soon as the previous one is late.
+    /// The maximum number of unanswered questions of one kind that are sent in quick succession, each as soon as the
+    /// previous one is overdue. Further ones are sent once a second.
     private static let maxQuickQuestions = 4
     /// A single address may be a load balancer until this many answers in a row have named the same node.
     private static let trustAfter = 6
@@ -184,7 +187,8 @@ struct NodeWatch: Sendable {
         return sites[endpoint].isShared ? assumedNode : nil
     }
 
-    /// The endpoint that the scheduler should use; nil to stay.
+    /// Returns an endpoint whose node is running and answers, if the node behind `current` is known not to be running.
+    /// Returns nil if the scheduler should keep its endpoint.
     func betterEndpoint(than current: Int, _ cluster: Cluster) -> Int? {
         guard let state = node(at: current).flatMap({ cluster[$0]?.state }), state != .running else { return nil }
         return sites.indices.first { index in
@@ -247,7 +251,8 @@ struct NodeWatch: Sendable {
         return (plan.questions, plan.wake)
     }
 
-    /// Returns whether an answer is late, and plans to wake up when the oldest open question becomes late.
+    /// Returns whether an answer is overdue. If the oldest unanswered question is not overdue yet, this also schedules
+    /// a wake-up for the time at which it will be.
     private func checkForLateAnswer(_ situation: Situation, _ plan: inout Plan) -> Bool {
         let openSlots = slots.filter { [.members, .nodes].contains($0.key.kind) && $0.value.isOpen }
         guard let oldestAskedAt = openSlots.compactMap(\.value.askedAt).min() else { return situation.isListLate }
@@ -267,6 +272,7 @@ struct NodeWatch: Sendable {
         let calmInterval = coversAll ? Self.calmListInterval.withMembers : Self.calmListInterval.usual
         askBesideLate(
             Question(kind: .nodes, endpoint: index), every: urgency.isAlert ? urgency.pace : calmInterval, &plan)
+        // While the cluster is healthy, ask only one node per interval for the members of queues.
         if let lastAskedAt = membersAskedAt, !urgency.isAlert, plan.now < lastAskedAt + Self.interval {
             plan.wake = min(plan.wake, lastAskedAt + Self.interval)
             return
@@ -331,7 +337,8 @@ struct NodeWatch: Sendable {
         var questions: [Question] = []
     }
 
-    /// Returns whether the question is asked now.
+    /// Adds the question to the plan if it is due and its previous instance has been answered. Returns whether it was
+    /// added.
     @discardableResult private mutating func ask(_ question: Question, every interval: Duration, _ plan: inout Plan)
         -> Bool
     {
@@ -344,7 +351,8 @@ struct NodeWatch: Sendable {
         return true
     }
 
-    /// Like `ask`, but if it is not known which node answers, also asks while earlier questions are still open.
+    /// Like `ask`, but if it is not known which node answers at the endpoint, the question is repeated even while
+    /// earlier ones are unanswered. A load balancer may have sent those to a silent node.
     @discardableResult
     private mutating func askBesideLate(_ question: Question, every interval: Duration, _ plan: inout Plan) -> Bool {
         guard node(at: question.endpoint) == nil else { return ask(question, every: interval, &plan) }
@@ -386,9 +394,9 @@ struct NodeWatch: Sendable {
         slots[Lane(Question(kind: kind, endpoint: endpoint))]?.askedAt ?? Self.neverAsked
     }
 
-    /// The queues whose members to request next. The first is the one that has waited longest, among those without a
-    /// leader during an election. Others are added until every node is covered, except behind a load balancer, where
-    /// each answer may come from a different node.
+    /// The queues whose members to request next. The first is the queue that was requested least recently; during an
+    /// election, only leaderless queues qualify. More queues are added until every node has a member in one of them.
+    /// That is skipped behind a load balancer, where each answer may come from a different node.
     private func nextQueues(_ situation: Situation, at endpoint: Int, isElecting: Bool) -> [QueueLeadership] {
         let longestWaitingFirst = situation.queues.sorted {
             (queuesAskedAt[$0.id] ?? Self.neverAsked) < (queuesAskedAt[$1.id] ?? Self.neverAsked)

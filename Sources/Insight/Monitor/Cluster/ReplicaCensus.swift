@@ -11,7 +11,7 @@ package struct ReplicaCensus: Sendable {
     package let queues: [QueueInfo]
     /// The Raft status that the members report, for those quorum queues for which it was requested.
     let statuses: [QueueLeadership]
-    /// The quorum queues for which the broker did not return such a report when asked.
+    /// The quorum queues whose Raft status was requested, but not returned by the broker.
     let unverified: [QueueID]
     /// A clause that explains why some queues are missing from the census; nil if none are missing.
     package let omission: String?
@@ -26,7 +26,7 @@ package struct ReplicaCensus: Sendable {
         let vhosts = try await endpoint.vhosts()
         let queues = try await endpoint.everyQueue(vhost: nil, withStatistics: true)
         let replicatedQueues = queues.filter {
-            $0.type == .quorum && $0.members?.count ?? 0 > 1 && $0.members?.contains(node) == true
+            $0.type == .quorum && ($0.members?.count ?? 0) > 1 && $0.members?.contains(node) == true
         }
         var statuses: [QueueLeadership] = []
         for start in stride(from: 0, to: replicatedQueues.count, by: concurrency) {

@@ -4,7 +4,8 @@ import WarrenManagementModel
 
 /// Whether a node may be stopped now, as for an upgrade. It may if there is no objection.
 package struct StopCheck: Hashable, Sendable {
-    /// The answers other than yes, the strongest first. The raw values are those of `warren check --safe-to-stop`.
+    /// The possible answers other than yes to whether a node may be stopped, the most serious first. The raw values are
+    /// printed by `warren check --safe-to-stop`.
     package enum Answer: String, CaseIterable, Sendable {
         /// The cluster or a queue would lose its majority.
         case no
@@ -83,6 +84,7 @@ package struct StopCheck: Hashable, Sendable {
 
     // MARK: The nodes
 
+    /// Returns an objection if the node is the only one in its cluster, or is already out of service.
     private static func absence(of node: String, _ cluster: Cluster) -> Objection? {
         if cluster.nodes.count == 1, cluster.hasAllNodes {
             return Objection(answer: .no, reason: "it is the only node")
@@ -92,6 +94,8 @@ package struct StopCheck: Hashable, Sendable {
             answer: clusterNode.state == .starting ? .wait : .no, reason: "it is \(clusterNode.state.rawValue) now")
     }
 
+    /// Returns an objection if the cluster or a queue would have no majority without the node. The answer is "wait"
+    /// rather than "no" if another node is starting or catching up.
     private static func lossOfMajority(
         _ impact: FaultImpact, stopping node: String, _ queues: [QueueInfo], _ cluster: Cluster
     ) -> Objection? {
@@ -113,8 +117,8 @@ package struct StopCheck: Hashable, Sendable {
         return Objection(answer: .wait, reason: "\(reason), until \(returningNode.name) has caught up")
     }
 
-    /// Objects if another node was recently frozen or cut off, because that is likely to recur. A single restart does
-    /// not count, because it may have been planned.
+    /// Returns an objection if a node other than `node` was recently frozen or cut off, because that is likely to
+    /// recur. A single restart does not count, because it may have been planned.
     private static func unsteadiness(beside node: String, _ log: ClusterLog) -> Objection? {
         for other in log.nodes where other.name != node && other.isServing {
             if let objection = unsteadiness(of: other, log) { return objection }
@@ -122,11 +126,13 @@ package struct StopCheck: Hashable, Sendable {
         return nil
     }
 
-    /// Objects while a node is on probation after its recent failures.
+    /// Returns an objection if a node has failed too recently to be trusted. Each recent failure extends the time for
+    /// which it must stay healthy.
     private static func unsteadiness(of other: ClusterNode, _ log: ClusterLog) -> Objection? {
         let recentPeriods = log.periods(ofNode: other.name).filter { log.now - $0.until < memory }
         let failures = recentPeriods.filter { [.silent, .cutOff, .minority, .paused].contains($0.state) }
         let crashes = recentPeriods.filter { [.down, .crashed].contains($0.state) }
+        // The first crash is not counted, because it may have been a planned restart.
         let countedPeriods = failures + crashes.dropFirst()
         // One failure may pass through several states, so skip each period that directly continues another one.
         let failureCount = countedPeriods.count { period in !countedPeriods.contains { $0.end == period.begin } }
@@ -140,15 +146,15 @@ package struct StopCheck: Hashable, Sendable {
 
     // MARK: The evidence
 
-    /// Objects if the evidence is incomplete, old or contradictory, because the impact may then be worse than it seems.
+    /// Returns an objection if what is known about the nodes and queues is incomplete, old or contradictory. Stopping
+    /// the node might then do more harm than was predicted.
     private static func doubt(about node: String, _ census: Sample<ReplicaCensus>, _ state: MonitorState) -> Objection?
     {
         func unknown(_ reason: String) -> Objection { Objection(answer: .unknown, reason: reason) }
         let cluster = state.cluster
         if cluster.isOutOfContact { return unknown("no node answers") }
-        if !cluster.cutLinks.isEmpty || cluster.isSplit
-            || cluster.nodes.contains(where: { [.cutOff, .minority].contains($0.state) })
-        {
+        let hasIsolatedNode = cluster.nodes.contains { [.cutOff, .minority].contains($0.state) }
+        if !cluster.cutLinks.isEmpty || cluster.isSplit || hasIsolatedNode {
             return unknown("some nodes cannot reach each other")
         }
         if let other = cluster.nodes.first(where: { [.unknown, .degraded, .stray].contains($0.state) }) {
@@ -166,7 +172,8 @@ package struct StopCheck: Hashable, Sendable {
         }
     }
 
-    /// Objects if the census may not show where every queue is stored now.
+    /// Returns an objection if the list of queues is missing, incomplete or old, so that it may not show where every
+    /// queue is stored now.
     private static func gap(in census: Sample<ReplicaCensus>, _ state: MonitorState) -> Objection? {
         if state.cluster.hasHangingLists {
             return Objection(answer: .unknown, reason: "the broker cannot list objects while it waits for a node")
@@ -194,15 +201,17 @@ package struct StopCheck: Hashable, Sendable {
         guard state.clusterLog.isPolled, let nodeChangedAt = state.cluster.nodes.compactMap(\.since).max() else {
             return false
         }
+        // A list that was read before the last change of a node, or shortly after it, may not show that change yet.
         return readAt < Duration(recorded: nodeChangedAt) + listDelay
     }
 
     // MARK: The queues
 
-    /// Objects for the queues whose replicas are not known to have caught up. This includes all replicated streams,
-    /// because RabbitMQ lists a stream replica as online while its process runs, even if it has stopped replicating.
+    /// Returns objections for the queues whose replicas are not known to have caught up. This includes all replicated
+    /// streams, because RabbitMQ lists a stream replica as online while its process runs, even if it has stopped
+    /// replicating.
     private static func unverifiedReplicas(_ hostedQueues: [QueueInfo], _ census: ReplicaCensus?) -> [Objection] {
-        let streams = hostedQueues.filter { $0.type == .stream && $0.members?.count ?? 0 > 1 }.map(\.id)
+        let streams = hostedQueues.filter { $0.type == .stream && ($0.members?.count ?? 0) > 1 }.map(\.id)
         let groups: [(queues: [QueueID], risk: Risk, command: String)] = [
             (streams, .unverifiedStreams, "rabbitmq-streams stream_status"),
             (census?.unverified ?? [], .unverifiedQuorumQueues, "rabbitmq-queues quorum_status"),

@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenDiagnosis
 import WarrenManagementModel
 
-/// What has not returned to the way it was before the last incident.
+/// The lasting effects of the last incident, such as clients that have not reconnected.
 package struct Aftermath: Hashable, Sendable, Codable {
     /// Sentences that report clients and consumers that have not returned, queues to which publishing has not resumed,
     /// and unevenly spread leaders.
@@ -24,7 +24,7 @@ package struct Aftermath: Hashable, Sendable, Codable {
 /// Remembers who used a broker before an incident, and finds out who has not returned after it. Its input is the lists
 /// that are polled for the diagnosis.
 struct AftermathWatch: Sendable {
-    /// The last readings of one list, some seconds apart.
+    /// The most recent readings of one list, at least `spacing` seconds apart.
     private struct Trail<Value: Sendable>: Sendable {
         private var readings: [(at: Seconds, value: Value)] = []
 
@@ -39,7 +39,7 @@ struct AftermathWatch: Sendable {
         func pair(before time: Seconds) -> [Value] { readings.filter { $0.at <= time }.suffix(2).map(\.value) }
     }
 
-    /// The use of the queues at one time.
+    /// The consumers, publishers and leaders of the queues at one time.
     private struct Use: Sendable {
         var consumers: [QueueID: Int] = [:]
         var published: Set<QueueID> = []
@@ -54,7 +54,8 @@ struct AftermathWatch: Sendable {
     private static let grace: Seconds = 15
     /// After this time, a missing client is no longer attributed to the incident.
     private static let lifetime: Seconds = 900
-    /// Leaders need rebalancing if one node exceeds its fair share by both this many queues and this factor.
+    /// How far a node must exceed its fair share of quorum queue leaders before rebalancing is advised. It must lead at
+    /// least `queues` more than that share, and more than `factor` times that share.
     private static let excess = (queues: 2, factor: 1.25)
     /// The clocks of the log and of the monitor drift apart, so the time of one incident may vary by this much.
     private static let clockTolerance: Seconds = 1
@@ -91,8 +92,8 @@ struct AftermathWatch: Sendable {
     private mutating func compare(_ currentClients: [String: Int]) {
         awaitedClients = awaitedClients.filter { name, expectedCount in (currentClients[name] ?? 0) < expectedCount
         }
-        // A client that connected just before the incident is not awaited by name. So leave the result open until
-        // the total number of connections has also recovered.
+        // A client that connected just before the incident is not in `awaitedClients`. So do not report that all
+        // clients are back until the total number of connections has also recovered.
         let hasFewerConnections = currentClients.values.reduce(0, +) < (connectionsBefore ?? 0)
         let wereAllClientsBack = missingClients == []
         let isUndecided = awaitedClients.isEmpty && !wereAllClientsBack && hasFewerConnections
@@ -169,7 +170,7 @@ struct AftermathWatch: Sendable {
         var silentQueues: [String] = []
         for queue in queues.sorted(by: { $0.id < $1.id }) where !queue.isDown {
             guard let consumers = queue.consumers else { continue }
-            if consumers >= awaitedUse.consumers[queue.id] ?? 0 { awaitedUse.consumers[queue.id] = nil }
+            if consumers >= (awaitedUse.consumers[queue.id] ?? 0) { awaitedUse.consumers[queue.id] = nil }
             if queue.isPublishedTo { awaitedUse.published.remove(queue.id) }
             if let expectedConsumers = awaitedUse.consumers[queue.id] {
                 missingConsumers.append("\(queue.name) (\(consumers) of \(expectedConsumers))")
@@ -194,9 +195,11 @@ struct AftermathWatch: Sendable {
             let (node, leaderCount) = counts.max(by: leadsFewer)
         else { return nil }
         let fairShare = (Double(leaders.count) / Double(cluster.nodes.count)).rounded(.up)
-        guard leaderCount > awaitedUse.mostLed, leaderCount >= Int(fairShare) + Self.excess.queues,
-            Double(leaderCount) > fairShare * Self.excess.factor
-        else { return nil }
+        // An imbalance that existed before the incident was not caused by it, and is not reported.
+        let isWorseThanBefore = leaderCount > awaitedUse.mostLed
+        let isWellAboveFairShare =
+            leaderCount >= Int(fairShare) + Self.excess.queues && Double(leaderCount) > fairShare * Self.excess.factor
+        guard isWorseThanBefore, isWellAboveFairShare else { return nil }
         return "\(node) leads \(leaderCount) of \(leaders.count) quorum queues: rebalance the leaders."
     }
 
@@ -229,5 +232,5 @@ struct AftermathWatch: Sendable {
 }
 
 extension QueueInfo {
-    fileprivate var isPublishedTo: Bool { self.messageStats?.publish?.rate ?? 0 > 0 }
+    fileprivate var isPublishedTo: Bool { (self.messageStats?.publish?.rate ?? 0) > 0 }
 }

@@ -66,7 +66,8 @@ package struct FailoverTimeline: Hashable, Sendable {
 
     /// The duration that is assumed for an incident without an outage, to size the window.
     fileprivate static let leastSpan: Milliseconds = 300
-    /// A period without a leader is drawn up to this much longer at each end, to cover the time between two polls.
+    /// The maximum time by which a period without a leader is extended at each end when it is drawn, to cover the time
+    /// between two polls.
     fileprivate static let pollSlack: Milliseconds = 3_000
 
     /// The time range that is shown.
@@ -83,7 +84,7 @@ package struct FailoverTimeline: Hashable, Sendable {
     /// The events. Around an incident they start shortly before it, oldest first. In a live window they are newest
     /// first.
     package var events: [EventLine]
-    /// The counts of Warren's own clients; nil if none run.
+    /// The message counts of Warren's own test clients; nil if none are running.
     package var clients: ClusterTimeline.Clients?
     /// Wall-clock time of the incident, or of now if there is no incident; seconds since 1970.
     package var wallClock: Double
@@ -264,24 +265,26 @@ private struct LeaderlessHistory {
         isLossUndated = queue.leader == nil && !queue.isLeaderUnknown(at: recording.now) && !hasOpenPeriod
     }
 
-    /// Nil if that is unknown, and for a cell in the future.
+    /// Whether the queue had no leader during a cell of the window; nil if that is unknown, or if the cell is in the
+    /// future.
     func isLeaderless(in cell: Int, of window: FailoverWindow) -> Bool? {
         guard let time = recording.moment(of: cell, in: window, since: recording.knownSince()) else { return nil }
         if unobservedPeriods.contains(where: { $0.from <= time && time <= $0.until }) { return nil }
         let from = window.time(of: cell)
         let to = from + window.cell
-        guard let period = periods.last(where: { $0.begin.earliest < to && ($0.end?.at ?? recording.now) > from })
-        else {
-            return wasReportedLeaderless(at: time)
-        }
+        let overlappingPeriod = periods.last { $0.begin.earliest < to && ($0.end?.at ?? recording.now) > from }
+        guard let period = overlappingPeriod else { return wasReportedLeaderless(at: time) }
+        // The ends of a polled period are imprecise. A cell that overlaps only such an end counts as unknown.
         let slack = FailoverTimeline.pollSlack
         let overlapsCertainPart = period.from - slack < to && from < max(period.from, period.until) + slack
         return overlapsCertainPart ? true : nil
     }
 
-    /// What the answers about the queue show for a time that no event covers; nil if they are inconclusive.
+    /// Whether the polled answers show the queue without a leader at a time that no event covers; nil if they are
+    /// inconclusive.
     private func wasReportedLeaderless(at time: Double) -> Bool? {
-        guard time >= recording.knownSince(queue) ?? -.infinity else { return nil }
+        let knownSince = recording.knownSince(queue) ?? -.infinity
+        guard time >= knownSince else { return nil }
         guard let lastReport = queue.leaders.last(where: { $0.from <= time }), lastReport.leader == nil else {
             return isLossUndated
         }

@@ -2,33 +2,33 @@ import WarrenDiagnosis
 
 /// The time range that a timeline shows, divided into cells.
 package struct FailoverWindow: Hashable, Sendable {
-    /// How much is shown before an incident, milliseconds.
+    /// The time that is shown before an incident, in milliseconds.
     package static let before = Incident.leadTime
-    /// How long the initial phase of an incident lasts, in milliseconds. A pause that begins in it belongs to the
-    /// incident.
+    /// How long the initial phase of an incident lasts, in milliseconds. A gap in a queue's confirms that begins during
+    /// this phase is attributed to the incident.
     package static let after = Incident.maxPauseDelay
     /// The possible widths of a cell, milliseconds.
     static let zooms = [10.0, 20, 30, 40, 50, 60, 80] + decade + decade.map { $0 * 10 } + decade.map { $0 * 100 }
     private static let decade = [100.0, 120, 150, 200, 250, 300, 400, 500, 600, 800]
     /// At most this fraction of the window's width shows the time before the incident.
     private static let shareBefore = 0.3
-    /// After a short outage this much is shown, so that the recovery is visible, milliseconds.
+    /// The minimum time that is shown after an outage, in milliseconds, so that the recovery is visible.
     private static let leastRecovery = 250.0
-    /// Before and after a long incident, this share of its length is shown.
+    /// The fraction of a long outage's duration that is also shown before it, and again after it.
     private static let leadShare = 0.2
     /// The minimum width of a cell, as a fraction of the time between two polls. Cells may be finer than the polls
     /// because nodes are polled that much more often after a change.
     private static let finestShare = 0.2
     /// The cap on the precision that is used to compute the minimum width of a cell.
     private static let maxPrecision: Milliseconds = 1_000
-    /// A live window covers at least this many times the precision.
+    /// The minimum length of a live window, as a multiple of the log's precision, which is the time between two polls.
     private static let minLivePolls = 30.0
 
     /// Time of the beginning of the first cell.
     package var start: Double
     /// Width of a cell, milliseconds.
     package var cell: Double
-    /// How many cells.
+    /// The number of cells in the window.
     package var count: Int
     /// The time labelled 0: the incident, or now.
     package var origin: Double

@@ -67,8 +67,8 @@ package struct FaultImpact: Hashable, Sendable {
 
     private mutating func classify(classic queue: QueueInfo, _ before: Reach, _ after: Reach) {
         guard let leader = queue.leader ?? queue.node else { return }
-        guard before.serves(leader) else { return }
-        if after.serves(leader) { return }
+        let isStoppedByFault = before.serves(leader) && !after.serves(leader)
+        guard isStoppedByFault else { return }
         let mirrors = queue.mirrors ?? []
         if mirrors.isEmpty {
             unavailable.append(queue.id)

@@ -87,8 +87,8 @@ struct LaneHistory {
         }
     }
 
-    /// The leaders of a queue over time. Events are exact to the millisecond; the leaders seen in answers fill the
-    /// gaps.
+    /// The leaders of a queue over time. They are taken from events, which are exact to the millisecond. Leaders from
+    /// polled answers are added where no event reports them.
     private static func leaders(
         of queue: ClusterLog.Queue, _ recording: ClusterLog
     ) -> [(from: Double, leader: String?)] {
@@ -102,6 +102,7 @@ struct LaneHistory {
         }
         let extraReports = queue.leaders.filter { report in
             guard let lastChange = changes.last(where: { $0.from <= report.from }) else {
+                // No event precedes this report, so only the report shows who led at that time.
                 return changes.first.map { $0.from > report.from } ?? true
             }
             return lastChange.leader != report.leader

@@ -3,7 +3,7 @@ import WarrenManagementModel
 
 /// Reads the timeline of one endpoint, whose watch list this console may share with others.
 final class TimelineReader: Sendable {
-    /// A request reaches back this much further than necessary, because a busy machine may delay it.
+    /// The extra seconds of timeline that each request asks for, so that no gap arises if a busy machine delays it.
     private static let marginSeconds = 4
 
     /// The queues that this console last wanted the endpoint to watch.
@@ -49,8 +49,9 @@ final class TimelineReader: Sendable {
         let ownQueues = queues + (previousChoice ?? [])
         let otherConsolesQueues = currentList.filter { !ownQueues.contains($0) }
         let combinedList = queues + otherConsolesQueues
-        // If they do not fit, replace them only when this console's choice has changed, or two consoles would overwrite
-        // each other's list at every poll. The other console then adopts this one's queues (`WatchList.adopt`).
+        // If the queues of both consoles do not fit, replace the other console's only when this console's choice has
+        // changed. Otherwise two consoles would overwrite each other's list at every poll. The other console then
+        // adopts this one's queues (`WatchList.adopt`).
         let hasRoom = combinedList.count <= ClusterTimeline.watchedMax
         guard hasRoom || previousChoice != queues else { return nil }
         let newList = Array(combinedList.prefix(ClusterTimeline.watchedMax))

@@ -2,17 +2,18 @@ import WarrenBasics
 import WarrenDiagnosis
 package import WarrenManagementModel
 
-/// Chooses the queues that are watched. Queues hit by the last incident come first, then the user's choice. If the user
-/// chose none, the replicated queues with the most traffic follow, and some classic ones. A queue that the user added
-/// always keeps its place.
+/// Chooses the queues whose leaders and confirms the failover timeline shows. Queues affected by the last incident come
+/// first, then the user's choice. If the user chose none, the replicated queues with the most traffic follow, and some
+/// classic ones. A queue that the user added always stays on the list.
 struct WatchList: Hashable, Sendable {
-    /// The automatic choice is made afresh for the first this many queue lists that show traffic, because the queues'
-    /// rates do not all appear at once.
+    /// The number of queue lists with traffic for which the automatic choice is made from scratch. One list is not
+    /// enough, because the queues' rates do not all appear at once.
     static let settling = 5
     /// If a queue with publishes has no confirm for this long, its publishers do not use confirms, and its timeline
     /// would be empty.
     static let silence: Milliseconds = 5_000
-    /// A queue on another node is preferred if its rate is at least 1/`spreadFactor` of the busiest queue's.
+    /// Controls how the watched queues are spread over the nodes. A queue on a node without a watched queue is
+    /// preferred if its publish rate is at least `topRate / spreadFactor`, a tenth of the busiest queue's.
     private static let spreadFactor = 10.0
     /// Once more than this many leaders and rates are remembered, only those of listed or watched queues are kept. The
     /// limit is needed because a console that lists only some queues cannot tell which ones were deleted.
@@ -88,7 +89,9 @@ struct WatchList: Hashable, Sendable {
             let id = listed[index].id
             let leader = listed[index].leader ?? listed[index].node
             if down.isEmpty, leaders[id] != leader { leaders[id] = leader }
-            let hasLostLeader = !down.isEmpty && (leaders[id] ?? leader).map(down.contains) == true
+            // Use the leader from before the failure, because the queue may already have elected a new one.
+            let formerLeader = leaders[id] ?? leader
+            let hasLostLeader = !down.isEmpty && formerLeader.map(down.contains) == true
             if listed[index].isDown || hasLostLeader {
                 affectedQueues.append(listed[index])
             }
@@ -162,10 +165,10 @@ struct WatchList: Hashable, Sendable {
         if Set(newChoice) != Set(offered) { offered = newChoice }
     }
 
-    /// Updates `witnesses`, preferring queues that are watched anyway. A partial list is used only if it contains all
-    /// current witnesses.
+    /// Chooses quorum queues that together have a member on every node, preferring queues that are watched anyway. A
+    /// partial list is used only if it contains all queues that were chosen before.
     private mutating func chooseWitnesses(among listed: [QueueInfo], isAll: Bool) {
-        let quorumQueues = listed.filter { $0.type == .quorum && $0.members?.count ?? 0 > 1 }
+        let quorumQueues = listed.filter { $0.type == .quorum && ($0.members?.count ?? 0) > 1 }
         guard isAll || witnesses.allSatisfy({ id in quorumQueues.contains { $0.id == id } }) else { return }
         let watchedQueues = quorumQueues.filter { offered.contains($0.id) }
         let otherQueues = quorumQueues.filter { !offered.contains($0.id) }
@@ -175,8 +178,8 @@ struct WatchList: Hashable, Sendable {
         witnesses = (watchedWitnesses + extraWitnesses).map(\.id)
     }
 
-    /// The best queues of a list for the free places: replicated queues first, but one place for a queue without
-    /// replicas, preferably on a node that leads none of the others.
+    /// Chooses the queues to watch in addition to `keptIDs`. Replicated queues come first, but one place is reserved
+    /// for a busy queue without replicas, preferably on a node that leads none of the other watched queues.
     private func bestQueues(_ candidates: [QueueInfo], beside keptIDs: [QueueID]) -> [QueueID] {
         let rankedQueues = candidates.filter { !keptIDs.contains($0.id) }.sorted { isBetter($0, $1) }
         let replicated = rankedQueues.filter(\.isReplicated)

@@ -13,7 +13,8 @@ package struct BacklogTrend: Sendable {
     package let rate: Double
     /// Whether the backlog moved in the same direction in each third of the period, which a burst does not.
     package let isSteady: Bool
-    /// The seconds until the queue is empty or, if it grows, full. Nil without a steady trend, and beyond a day.
+    /// The seconds until a shrinking queue is empty, or a growing one is full. Nil if the trend is not steady, or if
+    /// that would take more than a day.
     package private(set) var secondsLeft: Double?
 
     /// Nil until the samples span enough time.

@@ -7,13 +7,13 @@ package import WarrenManagementModel
 /// Rates come from the endpoint. If it provides only counters (the embedded engine), the rates are computed from two
 /// samples.
 package struct History: Sendable {
-    /// Samples kept of the overview.
+    /// The maximum number of samples that are kept of the overview.
     package static let overviewCapacity = 600
-    /// Samples kept of each queue.
+    /// The maximum number of samples that are kept of each queue.
     package static let queueCapacity = 120
-    /// Samples kept of the one queue whose charts show an hour: one every 5 s.
+    /// The maximum number of samples for the one queue whose charts show a full hour, at one sample every 5 s.
     private static let hourCapacity = 720
-    /// Samples kept of each other object.
+    /// The maximum number of samples that are kept of each exchange, connection, channel and node.
     package static let objectCapacity = 60
     /// The maximum number of queues with a history: enough for the largest page, plus visible rows that are not on that
     /// page.
@@ -22,7 +22,7 @@ package struct History: Sendable {
     /// The overview's samples, oldest first.
     package private(set) var overview = Ring<OverviewPoint>(capacity: History.overviewCapacity)
     private var overviewCounters: (time: Duration, stats: MessageStats)?
-    /// Changes whenever a queue gets a sample.
+    /// A counter that increases whenever a sample is added for any queue.
     package private(set) var queueUpdates = 0
     private var queues: [QueueID: QueueHistory] = [:]
     private var queueWithHour: QueueID?
@@ -38,7 +38,8 @@ package struct History: Sendable {
     /// How the ready messages of a queue have changed; nil until its samples span enough time.
     package func trend(of id: QueueID) -> BacklogTrend? { queues[id]?.trend }
 
-    /// The samples of another object, oldest first; empty if the object was never seen or has been removed.
+    /// The samples of an exchange, connection, channel or node, oldest first; empty if the object was never seen or has
+    /// been removed.
     package func object(_ object: TrackedObject) -> Ring<ObjectPoint> {
         objects[object] ?? Ring(capacity: History.objectCapacity)
     }
@@ -103,7 +104,7 @@ package struct History: Sendable {
     /// How many queues are remembered.
     package var queueCount: Int { queues.count }
 
-    /// Takes in an overview and returns it with its rates filled in.
+    /// Adds a sample of the overview, and returns the overview with any missing rates computed from its counters.
     mutating func record(_ sample: Overview, at time: Duration) -> Overview {
         var sample = sample
         sample.messageStats.fillRates(since: overviewCounters, at: time)
@@ -163,7 +164,7 @@ package struct History: Sendable {
 }
 
 private struct QueueHistory: Sendable {
-    /// Samples that are closer than this belong to one refresh.
+    /// Two samples of a queue that are less than this far apart count as part of the same refresh, and may be merged.
     private static let refreshTime = Duration.milliseconds(2_500)
 
     private(set) var trend: BacklogTrend?
@@ -196,7 +197,7 @@ private struct QueueHistory: Sendable {
         let step = Duration.seconds(KeptCounters.step)
         let pastPoints = pastReady.prefix(Int(Backlog.period) / KeptCounters.step + 1).enumerated().map {
             index, ready in
-            // The newest sample is between 0 and one step old.
+            // The broker's newest sample is between zero and one step old, so assume that it is half a step old.
             var point = QueuePoint(QueueInfo(vhost: "", name: ""), at: now - step * index - step / 2)
             point.ready = Double(ready)
             point.hasOnlyCounts = true
@@ -226,11 +227,13 @@ private struct QueueHistory: Sendable {
 
     mutating func record(kept samples: [KeptSample], at now: Duration) {
         let brokerPoints = samples.map { QueuePoint($0, at: now - $0.age) }
-        // Samples with counts and rates replace the points that have only counts. LavinMQ keeps no counts of a queue.
+        // The broker's samples have both counts and rates, so they replace the local points that have only counts,
+        // except for the newest. LavinMQ's samples have no counts, so nothing is replaced there.
         let brokerCountsStart = brokerPoints.first { $0.ready != nil }?.time ?? now
         var localPoints = Ring<QueuePoint>(capacity: points.capacity)
-        for point in points where !point.hasOnlyCounts || point.time < brokerCountsStart || point == points.last {
-            localPoints.append(point)
+        for point in points {
+            let isReplacedByBroker = point.hasOnlyCounts && point.time >= brokerCountsStart && point != points.last
+            if !isReplacedByBroker { localPoints.append(point) }
         }
         points = localPoints.filled(with: brokerPoints, time: \.time)
         trend = BacklogTrend(points, headroom: headroom)

@@ -54,8 +54,8 @@ package struct QueuePoint: Hashable, Sendable {
     @Figure package var readyGrowth: Double?
     /// Whether the rates were not requested, because the queue was off the screen (see ``CountedQueues``).
     package var hasOnlyCounts = false
-    /// The ring's ``Ring/lastAckTime`` when this point was added. It is carried along so that it outlives the point
-    /// that had the ack.
+    /// The time of the queue's last ack, as known when this point was added. Each point stores it, so that it is still
+    /// known after the ring has dropped the point that had the ack.
     var lastAckTime: Duration?
 
     init(_ queue: QueueInfo, at time: Duration) {

@@ -1,7 +1,7 @@
 package import WarrenManagementModel
 
 extension MessageStats {
-    /// Two samples closer than this give no rate worth showing.
+    /// The minimum time between two samples from which a rate is computed. Closer samples reuse the previous rate.
     private static let shortestSpan: Duration = .milliseconds(100)
 
     /// Every counter, in an order that recordings rely on.
@@ -12,8 +12,8 @@ extension MessageStats {
         ]
     }
 
-    /// Gives every counter without a rate the rate since an earlier sample. A counter that went down was reset (the
-    /// broker restarted, the queue was declared again) and gets no rate from this sample.
+    /// Computes each missing rate from the change of its counter since the `earlier` sample. A counter that decreased
+    /// was reset, for example by a restart of the broker or a redeclared queue, so its rate stays nil.
     mutating func fillRates(since earlier: (time: Duration, stats: MessageStats)?, at time: Duration) {
         guard let earlier else { return }
         let span = time - earlier.time

@@ -6,7 +6,7 @@
 
     /// How many elements the ring holds at most.
     package let capacity: Int
-    /// How many it holds.
+    /// The number of elements that the ring currently holds.
     @usableFromInline package private(set) var count = 0
     @usableFromInline var blocks: [[Element]] = []
     /// How many elements at the beginning of the first block were dropped.
@@ -36,11 +36,11 @@
 }
 
 extension Ring: RandomAccessCollection {
-    /// 0, the oldest.
+    /// The index of the oldest element, which is always 0.
     @inlinable package var startIndex: Int { 0 }
     /// One past the newest.
     @inlinable package var endIndex: Int { count }
-    /// The element at a place, counted from the oldest.
+    /// The element at `position`, where 0 is the oldest.
     @inlinable package subscript(position: Int) -> Element {
         blocks[(dropped + position) / Self.blockSize][(dropped + position) % Self.blockSize]
     }

@@ -19,8 +19,8 @@ package struct BrokerSummary: Sendable {
     }
 }
 
-/// Reads one summary after another. Unlike ``PollingClient`` the reader asks for no list of queues, so the summary of a
-/// big broker stays cheap.
+/// Reads a broker's summary repeatedly. Unlike ``PollingClient``, it never lists the queues, so it is cheap even for a
+/// large broker.
 package struct BrokerSummaryReader: Sendable {
     /// The time between two summaries of a broker that answers fast.
     package static let interval = PollingLimits.minRemoteListInterval
@@ -52,8 +52,8 @@ package struct BrokerSummaryReader: Sendable {
         throw failure
     }
 
-    /// How long to wait after a summary. A slow broker is asked less often, and so is one that refuses
-    /// the user: fast attempts could lock the account.
+    /// How long to wait before reading the next summary. The wait is longer for a slow broker, and also after a refused
+    /// login, because rapid retries could lock the account.
     package func pause(after result: Result<BrokerSummary, EndpointError>) -> Duration {
         switch result {
         case .success:

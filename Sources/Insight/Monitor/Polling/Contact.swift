@@ -1,7 +1,7 @@
 import WarrenManagementModel
 
-/// Which endpoint is in use, and whether it answers. When it cannot be reached the next one is tried at once. After a
-/// round without success, each attempt waits.
+/// Tracks which endpoint is in use, and whether it answers. When it cannot be reached, the next one is tried at once.
+/// Once all endpoints have failed, there is a delay before each further attempt.
 struct Contact: Sendable {
     let endpointCount: Int
     /// The index of the endpoint in use.
@@ -59,8 +59,8 @@ struct Contact: Sendable {
         // While all nodes are down, the cluster in this process still reports its faults and its timeline.
         case (_, .unreachable) where broker?.isEmbedded == true && broker?.injectsFaults == true: false
         case (_, .timedOut) where precautions.suspendsLists: false
-        // Keep the only endpoint, because it may still send its timeline. A Warren whose node is paused answers all
-        // other requests with 503.
+        // Do not give up the only endpoint after a server error, because it may still send its timeline. A Warren
+        // broker whose node is paused answers all other requests with 503.
         case (.overview, .server) where endpointCount == 1: false
         case (.overview, _): error.isUnanswered
         // A closed connection alone is not enough, because a proxy may cut off one long list and let the others

@@ -49,6 +49,7 @@ struct Demand: Equatable, Sendable {
         visible.contains(resource) || [.overview, .nodes, .queue, .detail].contains(resource)
     }
 
+    /// Returns the queries that must be polled for what the console currently shows.
     func needs(_ broker: Circumstances) -> [Need] {
         var needs = resourceNeeds(broker)
         if broker.shared.contains(.wiring), visible.contains(.wiring) {
@@ -120,14 +121,15 @@ struct Demand: Equatable, Sendable {
         case .wiring: return isShared ? .survey(.bindings) : .wiring(vhost: vhost)
         case .declared(let key): return .declared(key, vhost: vhost)
         case .timeline:
-            // Another console may use the watch list of a remote broker, so it is changed only while the timeline is
-            // shown.
+            // Another console may share a remote broker's list of watched queues, so change that list only while this
+            // console shows the timeline.
             return .timeline(watching: followsFailover(broker) ? broker.watched : nil)
         case .leadership:
             return broker.watched.isEmpty || broker.precautions.hasLeaders ? nil : .leadership(broker.watched)
         }
     }
 
+    /// Returns how often to poll a resource. Costly resources and hidden ones are polled less often.
     func pace(of resource: Resource, _ broker: Circumstances) -> Pace {
         var pace = paceWhileShown(of: resource, broker)
         if isCostly(resource, broker) { pace.costFactor = PollingLimits.longListCostFactor }
@@ -183,6 +185,8 @@ struct Demand: Equatable, Sendable {
         return Pace(interval: max(interval, minInterval, logLimit))
     }
 
+    /// Whether leaders and confirms are followed closely: while the timeline is shown, and always on the embedded
+    /// broker.
     private func followsFailover(_ broker: Circumstances) -> Bool {
         visible.contains(.timeline) || broker.capabilities.isEmbedded
     }

@@ -17,9 +17,9 @@ struct MonitorCore: Sendable {
 
     /// What the caller must do after an event.
     struct Output {
-        /// Send these to the endpoint in use, and report each end with ``Event/finished(_:_:replyTimes:)``.
+        /// Requests to send to the endpoint in use. Report each result with ``Event/finished(_:_:replyTimes:)``.
         var requests: [Scheduler.Request] = []
-        /// Ask these, and report each answer with ``Event/heard(_:_:)``.
+        /// Questions to send to individual nodes. Report each answer with ``Event/heard(_:_:)``.
         var questions: [NodeWatch.Question] = []
         /// When to send ``Event/woken``. This replaces any time from an earlier output.
         var wakeAt: Duration?
@@ -47,7 +47,8 @@ struct MonitorCore: Sendable {
     private var listNeeds: [Need] = []
     /// When the next sample on the screen turns stale.
     private var nextExpiry: Duration?
-    /// When the oldest single-queue request was sent whose answer has not been passed to the ``ClusterWatch`` yet.
+    /// The send time of the oldest request for a single queue whose answer has not been passed to the ``ClusterWatch``
+    /// yet.
     private var queuesAskedAt: Duration?
 
     var state: MonitorState { store.state }
@@ -160,7 +161,8 @@ struct MonitorCore: Sendable {
         store.queueList.refusedUntil = .zero
         scheduler.refresh(at: now) { need, interval in
             guard let pace = need.pace, let interval else {
-                // Of the queries that are sent only once, repeat just these two.
+                // Of the queries that are normally sent only once, repeat only those for the capabilities and for the
+                // details of the open object.
                 return need.query == .capabilities || need.resource == .detail
             }
             // Do not refresh a background list whose interval has been stretched because the list is costly.
@@ -222,7 +224,7 @@ struct MonitorCore: Sendable {
         if survey?.readsQueues(with: query) == true { store.state.surveyError = error }
     }
 
-    /// Moves on to the next endpoint, and starts over there.
+    /// Switches to the next endpoint, abandons the requests in flight, and schedules every query again.
     private mutating func giveUpEndpoint(after error: EndpointError, at now: Duration) {
         if contact.isConnected { cluster.leaveEndpoint(&store.state) }
         let wait = contact.failOver(after: error, interval: demand.interval)
@@ -283,7 +285,8 @@ struct MonitorCore: Sendable {
         cluster.write(to: &store.state, leadershipInterval: interval ?? PollingLimits.leadershipInterval, at: now)
     }
 
-    /// Makes all parts of the state agree, before it is published.
+    /// Prepares the state for publishing: merges the individually read queues, marks stale samples, updates the status
+    /// and runs the diagnosis.
     private mutating func reconcileState(at now: Duration) {
         store.reconcileQueues(demand, at: now)
         let askedAt = queuesAskedAt.take() ?? now

@@ -76,7 +76,8 @@ package final class PollingClient: Sendable {
         inbox.yield(.command(command))
     }
 
-    /// Ends the running probe, and starts `probe` unless it or `name` is nil. Returns after the old probe has ended.
+    /// Stops the running probe, if any, and starts `probe` if both arguments are non-nil. Returns after the old probe
+    /// has ended.
     package func probe(_ probe: (any ConfirmProbing)?, named name: QueueID?) async {
         let inbox = inbox
         let origin = origin

@@ -24,7 +24,7 @@ package enum PollingLimits {
     static let detailsLifetime: Duration = .seconds(90)
     /// If ``CountedList`` has details for more queues than this, it keeps only those of the current page.
     static let maxDetails = 2_000
-    /// Every interval is at least this many times the time that the broker needs for an answer.
+    /// The default minimum ratio of a polling interval to the time that the broker needs to produce the answer.
     static let costFactor = 2
     /// How often the timeline of the engine in this process is requested.
     package static let embeddedTimelineInterval: Duration = .milliseconds(250)
@@ -36,7 +36,7 @@ package enum PollingLimits {
     static let leadershipInterval: Duration = .seconds(1)
     /// The minimum average time between requests for which RabbitMQ writes a line to its log.
     static let loggedRequestInterval: Duration = .milliseconds(500)
-    /// How many times less often a resource is requested while hidden.
+    /// The factor by which a resource's polling interval is multiplied while the resource is not on the screen.
     static let hiddenFactor = 5
     /// The shortest wait before an unreachable endpoint is tried again.
     static let minRetry: Duration = .seconds(1)

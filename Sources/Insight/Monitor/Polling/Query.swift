@@ -3,7 +3,7 @@ import WarrenManagementModel
 
 /// One question to an endpoint. If a panel and the diagnosis need equal queries, the broker is asked once.
 indirect enum Query: Hashable, Sendable {
-    /// The first question to every endpoint.
+    /// Asks which product the broker is and what it supports. This is the first query sent to every endpoint.
     case capabilities
     case overview, nodes, vhosts, faults
     case queues(QueuePageRequest)
@@ -16,7 +16,8 @@ indirect enum Query: Hashable, Sendable {
     case declared(ListKey, vhost: String?)
     case detail(DetailTarget)
     case keptSamples(ChartSubject)
-    /// With nil, the endpoint's watch list is left as it is.
+    /// The cluster's timeline. `watching` has the queues that the endpoint should watch; nil leaves its watch list as
+    /// it is.
     case timeline(watching: [QueueID]?)
     case leadership([QueueID])
 
@@ -63,9 +64,10 @@ extension Query {
     struct Call: Sendable {
         let endpoint: any Inspecting
         let timeline: TimelineReader
-        /// The time since the last kept timeline was requested; nil if none has been kept from this endpoint.
+        /// The time since the request for the last timeline that the monitor stored; nil if it has stored none from
+        /// this endpoint.
         let sinceTimeline: Duration?
-        /// See ``Precautions/recounts``.
+        /// Whether to correct the message counts with a second request, because the statistics may count a queue twice.
         let recounts: Bool
     }
 

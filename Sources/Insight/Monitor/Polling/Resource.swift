@@ -15,11 +15,11 @@ package enum Resource: Hashable, Sendable {
     /// The bindings and the consumers.
     case wiring
     case faults
-    /// The timeline that a Warren records of its cluster.
+    /// The timeline of events that a Warren broker records about its own cluster.
     case timeline
     /// The leaders of the watched queues, and the state of their members.
     case leadership
-    /// See ``list(_:)``.
+    /// A ``PolledList`` that a panel has declared. Create this case with ``list(_:)``.
     case declared(ListKey)
 
     /// A list that a panel declares.

@@ -3,13 +3,15 @@ package import WarrenManagementModel
 /// What connects exchanges, queues and clients: the bindings and the consumers. Brokers send both lists without paging,
 /// so a large broker is asked for only a part of them.
 package struct Wiring: Equatable, Sendable, Codable {
-    /// A broker with more queues is asked only for the bindings of its busiest exchanges.
+    /// The maximum number of queues at which all bindings are read. A larger broker is asked only for the bindings of
+    /// its `maxExchanges` busiest exchanges.
     package static let maxQueues = EndpointCapabilities.largestPage
     static let maxExchanges = 6
-    /// With more consumers than this, they are not listed, because that would be too costly for the broker.
+    /// The maximum number of consumers that are listed. A longer list would be too costly for the broker, and is not
+    /// requested.
     package static let maxConsumers = 2_000
 
-    /// The bindings by their source, without those of the default exchange.
+    /// The bindings, grouped by source exchange. Those of the default exchange are left out.
     package private(set) var bindings: [ObjectID: [BindingInfo]] = [:]
     /// Whether the bindings of all exchanges were read.
     package private(set) var hasAllBindings = false
@@ -29,7 +31,7 @@ package struct Wiring: Equatable, Sendable, Codable {
         }
     }
 
-    /// The bindings that leave an exchange; nil if they are unknown.
+    /// The bindings whose source is `exchange`; nil if they are unknown.
     package func bindings(from exchange: ObjectID) -> [BindingInfo]? {
         bindings[exchange] ?? (hasAllBindings ? [] : nil)
     }
@@ -77,7 +79,7 @@ package struct Wiring: Equatable, Sendable, Codable {
     {
         try await endpoint.exchanges(ListRequest(vhost: vhost)).items
             .filter { !$0.name.isEmpty && ($0.publishIn?.rate ?? 0) > 0 }
-            .sorted { $0.publishIn?.rate ?? 0 > $1.publishIn?.rate ?? 0 }
+            .sorted { ($0.publishIn?.rate ?? 0) > ($1.publishIn?.rate ?? 0) }
     }
 
     /// Reads bindings. Returns nil if the broker refuses the request, so that they are shown as unknown.

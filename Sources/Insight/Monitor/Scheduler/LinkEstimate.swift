@@ -1,16 +1,19 @@
 /// Tells a distant broker from a busy one. Both answer slowly, but only the busy one gets slower when it is asked
 /// several things at once. So a distant broker gets more requests at once, and a busy one fewer.
 struct LinkEstimate: Sendable {
-    /// Two requests at once are needed to notice that a broker has recovered.
+    /// The allowed range of ``concurrency``. The minimum is 2, because only overlapping requests show that a busy
+    /// broker has recovered.
     static let concurrencyRange = 2...8
     /// A reply counts as slow if it takes more than this many times as long as the quickest one. A reply that was
     /// queued behind one other request would take twice as long.
     private static let slowdown = 1.7
-    /// Each decision is based on this many replies that overlapped with others.
+    /// The number of replies to overlapping requests that are collected before the concurrency is adjusted.
     private static let repliesPerDecision = 6
-    /// The broker is keeping up if at most this many replies of one decision are slow. It is busy if at least half are.
+    /// The maximum number of slow replies, out of `repliesPerDecision`, at which the concurrency is still raised. It is
+    /// lowered if at least half of the replies are slow.
     private static let toleratedSlowReplies = 1
-    /// The quickest reply is taken from this many recent ones, so that a change of route is noticed.
+    /// The number of recent replies whose minimum is taken as the round trip. Older replies are forgotten, so that a
+    /// change of the network route is noticed.
     private static let memory = 100
 
     /// How many requests may be in flight.

@@ -10,7 +10,8 @@ struct Need: Hashable, Sendable {
         /// What the diagnosis and hidden panels need.
         case background
 
-        /// Requests are sent in the order of their due times plus this delay, so that no priority starves.
+        /// The time that is added to a request's due time when due requests are sorted for sending. Urgent requests go
+        /// first, but a less urgent one overtakes them once it has waited this long.
         var delay: Duration {
             switch self {
             case .nodes, .screen: .zero
@@ -22,7 +23,7 @@ struct Need: Hashable, Sendable {
 
     let query: Query
     let priority: Priority
-    /// Nil for a query that is answered once.
+    /// How often to repeat the query; nil if it is needed only once.
     let pace: Pace?
     /// Where the console shows the answer, if anywhere.
     var resource: Resource?
@@ -34,10 +35,11 @@ struct Pace: Hashable, Sendable {
     /// The interval is at least this many times what an answer costs the broker. Network latency does not count as
     /// cost.
     var costFactor = PollingLimits.costFactor
-    /// The cost does not stretch the interval beyond this.
+    /// The longest interval that ``costFactor`` can produce for an expensive query.
     var maxInterval = PollingLimits.maxInterval
 
-    /// Requests are sent at multiples of this time, so that those of one refresh stay together.
+    /// The time step to which send times are aligned, so that the requests of one refresh are sent together. It is 5 s
+    /// if the interval is a multiple of 5 s, and otherwise the interval itself.
     var beat: Duration {
         let common = PollingLimits.minRemoteListInterval
         let isMultipleOfCommon = interval.rounded(.down, to: common) == interval

@@ -29,7 +29,7 @@ struct Scheduler: Sendable {
         /// When the query is to be sent next; nil if it is in flight or not scheduled.
         fileprivate var dueAt: Duration?
         fileprivate var notBefore = Duration.zero
-        /// The times of the replies that made up the last answer.
+        /// How long each reply of the last answer took. One query may need several HTTP requests.
         fileprivate var replyTimes: [Duration] = []
         fileprivate(set) var sentAt: Duration?
         fileprivate(set) var answeredAt: Duration?
@@ -42,8 +42,8 @@ struct Scheduler: Sendable {
         var isInFlight: Bool { requestID != nil }
     }
 
-    /// A request that takes this much longer than a few round trips counts as hanging, and no longer uses up the link's
-    /// concurrency.
+    /// How long a request may take, beyond a few round trips, before it counts as hanging. A hanging request no longer
+    /// counts toward the link's concurrency limit.
     private static let hangingTime = Duration.seconds(5)
 
     private(set) var link = LinkEstimate()
@@ -81,7 +81,8 @@ struct Scheduler: Sendable {
         planAll()
     }
 
-    /// Makes queries due at once, also after a refusal.
+    /// Makes the queries that `isWanted` selects due at once, even those that are waiting to be retried after a
+    /// refusal.
     mutating func refresh(at now: Duration, where isWanted: (Need, _ interval: Duration?) -> Bool) {
         for need in needs where isWanted(need, self[need.query].interval) {
             update(need.query) { slot in
@@ -148,7 +149,8 @@ struct Scheduler: Sendable {
         if let resource = need.resource, inFlight.contains(where: { $0.need.resource == resource }) { return false }
         // One request for the nodes and one for the screen may always be in flight, whatever the limits.
         if need.priority <= .screen, !inFlight.contains(where: { $0.need.priority == need.priority }) { return true }
-        // The requests in `others` may be stuck on a silent node, so they count against a due query only for a while.
+        // `others` counts the requests that were sent outside the scheduler. They may be stuck on a silent node, so
+        // they are ignored once this query has been overdue for `hangingTime`.
         let overdueFor = now - (self[need.query].dueAt ?? now)
         let otherRequests = overdueFor < Self.hangingTime ? others : 0
         guard inFlight.count + otherRequests < LinkEstimate.concurrencyRange.upperBound else { return false }
@@ -239,7 +241,7 @@ struct Scheduler: Sendable {
 
     private mutating func planAll() { slots = slots.mapValues(planned) }
 
-    /// The slot with its interval and its due time.
+    /// Returns a copy of the slot with its interval and its due time recomputed.
     private func planned(_ slot: Slot) -> Slot {
         var slot = slot
         slot.dueAt = nil

@@ -9,7 +9,7 @@ struct CountedList: Sendable {
         var readAt: Duration
     }
 
-    /// Nil before the first counts.
+    /// The latest counts of all queues; nil until the first counts have been stored.
     private(set) var counted: CountedQueues?
     private var countedAt: Duration = .zero
     /// The indices of the entries that pass the last filter; nil after the entries have changed.
@@ -17,7 +17,7 @@ struct CountedList: Sendable {
     private var page = Page<QueueCounts.Entry>(whole: [])
     private var details: [QueueID: Details] = [:]
 
-    /// Stores new counts. ``arrange(_:_:)`` must follow.
+    /// Stores new counts of all queues. Call ``arrange(_:_:)`` afterwards to rebuild the page from them.
     mutating func store(_ counts: CountedQueues, at now: Duration) {
         counted = counts
         countedAt = now
@@ -51,8 +51,8 @@ struct CountedList: Sendable {
         return indices
     }
 
-    /// Chooses the page. O(n) in the number of queues for the first pages, O(n log n) for the last. As in RabbitMQ, a
-    /// page past the end becomes the first page.
+    /// Filters and sorts the counts, and stores the requested page. This takes O(n) time in the number of queues for
+    /// the first pages, and O(n log n) for the last. As in RabbitMQ, a page past the end becomes the first page.
     mutating func arrange(_ request: QueuePageRequest, _ filter: QueueFilter?) {
         guard let entries = counted?.counts.entries else { return }
         var indices = apply(filter, to: entries)
@@ -90,7 +90,8 @@ struct CountedList: Sendable {
             filteredCount: count, totalCount: entries.count)
     }
 
-    /// The page with the newest figures of each row, and how it was made.
+    /// Returns the current page with the newest figures of each row, together with the counts and totals behind it.
+    /// Returns nil if no counts have been stored yet.
     func listed(_ request: QueuePageRequest, onScreen: [QueueID] = []) -> (
         page: Page<QueueInfo>, counted: CountedQueues
     )? {
@@ -98,7 +99,7 @@ struct CountedList: Sendable {
         var rows = page.items.map { entry in
             details[entry.id].map { joined($0, entry) } ?? QueueInfo(entry)
         }
-        // A row may have newer counts than those by which the page was chosen.
+        // Correct the totals, because a row that was read individually may have newer counts than its entry.
         for (row, entry) in zip(rows, page.items) { counted.count(row, insteadOf: entry) }
         if let sort = request.sort { rows = rows.sorted(by: sort, descending: request.descending) }
         for entry in page.items { counted.readAt[entry.id] = details[entry.id]?.readAt }
@@ -112,9 +113,9 @@ struct CountedList: Sendable {
         return (page.replacingItems(by: rows), counted)
     }
 
-    /// Combines a row's details with its counts, if those are newer. The counts of RabbitMQ's management API are 3 to
-    /// 10 s behind, and those of Prometheus at most 5 s. So Prometheus's counts win even if they arrived a little
-    /// earlier.
+    /// Returns the individually read queue, with the message counts from `entry` if those are newer. The counts of
+    /// RabbitMQ's management API are 3 to 10 s behind, and those of Prometheus at most 5 s. So Prometheus's counts are
+    /// treated as newer even if they arrived a little earlier.
     private func joined(_ details: Details, _ entry: QueueCounts.Entry) -> QueueInfo {
         let isNewer =
             switch counted?.counts.source {
@@ -137,7 +138,8 @@ struct CountedList: Sendable {
             passing = nil
         }
         let entries = Dictionary(page.items.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
-        // Bound the details here too, because no new counts expire them while paused, yet the user can still page.
+        // Limit the number of details here too. While the console is paused, no new counts arrive to expire them, but
+        // the user can still load more by paging.
         // order-free: a filter.
         if details.count > PollingLimits.maxDetails { details = details.filter { entries[$0.key] != nil } }
         let queues = rows.queues.map { queue in
@@ -158,7 +160,9 @@ extension [Int] {
         var cutoffKey: Key?
         for (index, element) in enumerated() {
             let key = key(element)
-            if cutoffKey.map({ isBefore(key, $0) }) ?? true { candidates.append((key, element)) }
+            let mayBeAmongLeast = cutoffKey.map { isBefore(key, $0) } ?? true
+            if mayBeAmongLeast { candidates.append((key, element)) }
+            // Sort and trim the candidates only when enough have accumulated, and after the last element.
             guard candidates.count >= 3 * count || index == endIndex - 1 else { continue }
             candidates.sort { isBefore($0.key, $1.key) }
             candidates.removeLast(Swift.max(0, candidates.count - count))

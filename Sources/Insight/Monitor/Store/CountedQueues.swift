@@ -1,14 +1,14 @@
 package import WarrenManagementModel
 
-/// How a page of queues was made from the counts of all queues, on a broker with many of them.
+/// The message counts of all queues, from which the monitor builds the page of queues on a broker with many of them.
 ///
 /// Every row of such a page has its message counts, as of the time of ``MonitorState/queues``. Its other figures, such
 /// as state and rates, appear once that queue has been read individually.
 package struct CountedQueues: Sendable {
-    /// How many queues ``fullest`` takes for each count.
+    /// The maximum number of queues that ``fullest`` selects by ready messages, and again by unacknowledged messages.
     private static let fullestCount = 10
 
-    /// The counts of all queues, sorted by their ids. A state that is kept for looking back has no entries.
+    /// The counts of all queues, sorted by their ids. The entries are removed from past states to save memory.
     package var counts: QueueCounts
     /// The text of the filter that was applied to all queues; empty for none.
     package var filter = ""
@@ -52,7 +52,8 @@ package struct CountedQueues: Sendable {
         return nil
     }
 
-    /// Makes the totals include the newer counts of a queue that was read by itself.
+    /// Updates the totals by replacing the counts of `entry` with the newer counts of `row`, which is the same queue as
+    /// read individually.
     mutating func count(_ row: QueueInfo, insteadOf entry: QueueCounts.Entry) {
         ready &+= (row.messagesReady ?? 0) &- (entry.ready ?? 0)
         unacknowledged &+= (row.messagesUnacknowledged ?? 0) &- (entry.unacknowledged ?? 0)
@@ -91,7 +92,8 @@ extension QueueInfo {
         self.consumers = entry.consumers ?? self.consumers
     }
 
-    /// A queue with every figure that the counts have, to find out what can be sorted and filtered by them.
+    /// Returns a placeholder queue in which exactly those fields are set that the counts provide. It is used to test
+    /// whether a sort order or a filter can work from the counts alone.
     static func counted(hasType: Bool) -> QueueInfo {
         QueueInfo(
             QueueCounts.Entry(

@@ -28,7 +28,7 @@ package struct Sample<Value: Sendable>: Sendable {
         sampledAt = time
     }
 
-    /// The sample with another form of its answer.
+    /// Returns a sample with the same time, error and interval, whose answer is converted by `transform`.
     package func map<Other>(_ transform: (Value) -> Other?) -> Sample<Other> {
         var other = Sample<Other>(value: value.flatMap(transform), sampledAt: sampledAt, isStale: isStale, error: error)
         other.interval = interval
@@ -41,7 +41,7 @@ package struct Sample<Value: Sendable>: Sendable {
         set { self = newValue.map { value } }
     }
 
-    /// The answer and its time, unless an earlier sample had it already.
+    /// Returns the answer and its time; nil if there is no answer, or if `earlier` already had the same one.
     package func news(since earlier: Sample?) -> (value: Value, time: Duration)? {
         guard let value, let sampledAt, sampledAt != earlier?.sampledAt else { return nil }
         return (value, sampledAt)

@@ -12,9 +12,9 @@ struct QueueList: Sendable {
     /// The unfiltered number of queues according to the broker's last page, and according to the last counts.
     var size: (listed: Int?, counted: Int?)
     var counted = CountedList()
-    /// What the page was last arranged for.
+    /// The request and the filter from which the page was last built.
     var arrangement: (request: QueuePageRequest, filter: QueueFilter?)?
-    /// The answers for single queues that have not reached the page yet.
+    /// The queues that were read individually and have not been merged into the page yet.
     var rows = RowsRead()
     /// The queues that were read in full and have not been passed to ``ClusterWatch`` yet.
     var pageForClusterWatch: Page<QueueInfo>?
@@ -27,8 +27,8 @@ struct QueueList: Sendable {
 /// Builds the page of queues in one of three ways: from the stored list of all queues, from the counts of all queues,
 /// or from a page that the broker has sorted.
 extension Store {
-    /// For how many statistics intervals a purge may stay pending. RabbitMQ's counts are up to two intervals old, and
-    /// the monitor's copy of the list ages further until the next poll.
+    /// The maximum time for which a purge is shown as pending, in statistics intervals. RabbitMQ's counts are up to two
+    /// intervals old, and the monitor's copy of the list ages further until the next poll.
     private static let purgeIntervals = 3
 
     /// Whether the queues of the vhost fill more than one page, and the endpoint can count them.
@@ -55,7 +55,7 @@ extension Store {
         }
     }
 
-    /// Shows a new order or filter at once, if what is stored is enough for that.
+    /// Applies a changed sort order or filter to the page at once, if that is possible without a new request.
     mutating func rearrangeQueues(_ demand: Demand) {
         let arrangement = (demand.page, demand.focus.filter)
         let previousArrangement = exchange(&queueList.arrangement, with: arrangement)
@@ -160,7 +160,8 @@ extension Store {
         var queue = answer
         // RabbitMQ 4.3 still reports a classic queue as running after its node went down.
         let home = queue.node.flatMap { state.cluster[$0] }
-        if home?.isAway == true, home?.state != .minority, !queue.isReplicated { queue.state = "down" }
+        let isHomeDown = home?.isAway == true && home?.state != .minority
+        if isHomeDown, !queue.isReplicated { queue.state = "down" }
         queueList.rows.queues.append(queue)
         if queue.id == demand.selected { state.queue.store(queue, at: now) }
     }
@@ -227,7 +228,7 @@ extension Store {
 }
 
 extension QueueInfo {
-    /// Takes the figures of a newer sample of the same queue, if that has any.
+    /// Copies the figures from a newer sample of the same queue. Does nothing if that sample has no message counts.
     fileprivate mutating func takeFigures(of newer: QueueInfo) {
         guard newer.messagesReady != nil else { return }
         self.messages = newer.messages ?? self.messages

@@ -1,8 +1,8 @@
 import WarrenDiagnosis
 import WarrenManagementModel
 
-/// Keeps the answers as the samples of a ``MonitorState``, with their history. A figure that several answers have is
-/// stored once, from the newest of them.
+/// Stores the broker's answers in a ``MonitorState``, and adds them to its history. If several answers contain the same
+/// figure, the newest one is used.
 struct Store: Sendable {
     /// The last lists across all vhosts. The diagnosis reads them in full, and the panels get the chosen vhost's part.
     struct WholeLists {
@@ -19,11 +19,11 @@ struct Store: Sendable {
     var state: MonitorState
     /// The query that each sample comes from.
     private(set) var sources: [Resource: Query] = [:]
-    /// See ``Circumstances/shared``.
+    /// The lists that are read once for all vhosts, and then used by both the panels and the diagnosis.
     private(set) var shared: Set<Resource> = []
     @Indirect var whole = WholeLists()
     var queueList = QueueList()
-    /// The length of each list of all vhosts, by its own last answer.
+    /// The number of items in each list across all vhosts, according to the last answer for that list.
     private var lengths: [Resource: Int] = [:]
 
     init(_ state: MonitorState) { self.state = state }
@@ -45,7 +45,7 @@ struct Store: Sendable {
         return min(max(total ?? 0, lengths[list] ?? 0), QueueCounts.maxSize)
     }
 
-    /// See ``Circumstances/long``.
+    /// The lists that have too many items to fit on one page.
     var longLists: Set<Resource> { Set(Self.pagedLists.filter { length(of: $0) > EndpointCapabilities.largestPage }) }
 
     /// The lists that the panels can share with the diagnosis. If the chosen vhost is missing or closed to the user,
@@ -62,11 +62,11 @@ struct Store: Sendable {
 
     // MARK: Demand
 
-    /// Sets the source of each sample from the panels' needs, and shows at once what is already stored for the new
-    /// demand.
+    /// Records which query supplies each resource, according to `needs`. If the data for a newly needed resource is
+    /// already stored, it is put into the state at once.
     mutating func setSources(from needs: [Need], shared: Set<Resource>, _ demand: Demand) {
         let previouslyShared = exchange(&self.shared, with: shared)
-        // These have a source only while there is an object to ask about.
+        // These resources have a query only while a queue is selected, an object is open, or queues are watched.
         for resource in [Resource.queue, .detail, .leadership] { sources[resource] = nil }
         for need in needs {
             if let resource = need.resource { sources[resource] = need.query }
@@ -93,7 +93,7 @@ struct Store: Sendable {
 
     // MARK: Answers
 
-    /// Stores an answer. Those about the nodes and the leaders go through ``ClusterWatch``.
+    /// Stores an answer. Answers about nodes and leaders are ignored here, because ``ClusterWatch`` stores them.
     mutating func receive(_ answer: Answer, to query: Query, _ demand: Demand, at now: Duration) {
         switch answer {
         case .overview(let overview): state.overview.store(state.history.record(overview, at: now), at: now)
@@ -175,7 +175,8 @@ struct Store: Sendable {
         shared.contains(resource) && page.isComplete
     }
 
-    /// Gives the panels their vhost's part of a shared list, once they have asked for it.
+    /// Copies the chosen vhost's items from a list of all vhosts into the state. Does nothing unless that list is
+    /// shared with the diagnosis and a panel has requested it.
     private mutating func showPart(of resource: Resource, _ demand: Demand) {
         guard shared.contains(resource), sources[resource] != nil else { return }
         let vhost = demand.page.vhost

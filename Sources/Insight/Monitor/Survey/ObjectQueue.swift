@@ -6,12 +6,13 @@ import WarrenManagementModel
 struct ObjectQueue: Sendable {
     /// The maximum number of queries that the scheduler gets at a time, which is enough to keep it busy.
     private static let maxAdmitted = 2 * LinkEstimate.concurrencyRange.upperBound
-    /// The milliseconds of RabbitMQ's time that a console may use per second, and in one burst such as at startup.
+    /// The budget for these requests, in milliseconds of RabbitMQ's processing time. It refills by `perSecond` each
+    /// second, up to `most`, which allows a burst such as at startup.
     private static let allowance = (perSecond: 32.0, most: 640.0)
-    /// The estimated milliseconds of RabbitMQ's time for a request with an object's history, and for a repeated look at
-    /// a client.
+    /// The estimated cost of one request, in milliseconds of RabbitMQ's processing time. `history` is for reading an
+    /// object with its past samples, and `look` is for a recurring check of a client.
     private static let costs = (history: 4.0, look: 1.0)
-    /// The most queues in one request. The history of each is about 26 kB.
+    /// The maximum number of queues in one batch request. The history of each is about 26 kB.
     private static let maxBatchSize = 40
     /// The time that RabbitMQ spends on each queue that it filters out of a list.
     private static let filteringTime = Duration.microseconds(30)
@@ -30,8 +31,8 @@ struct ObjectQueue: Sendable {
     private var credit = allowance.most
     private var creditedAt = Duration.zero
 
-    /// The number of queues at which one list with their histories is quicker than a request for each; nil if it never
-    /// is.
+    /// The minimum number of queues for which one batch request for their histories is quicker than a request for each.
+    /// Nil if the broker is so close that batches are never used.
     static func minBatchSize(roundTrip: Duration, queueCount: Int) -> Int? {
         guard roundTrip >= minBatchRoundTrip else { return nil }
         let filteringRoundTrips = Int(filteringTime * queueCount / roundTrip)
@@ -50,6 +51,8 @@ struct ObjectQueue: Sendable {
         waiting = requests.filter { !admittedRequests.contains($0) && postponed[$0] == nil }[...]
     }
 
+    /// Moves waiting requests to `admitted` while there is room. If `isRationed`, each one uses up some of the budget
+    /// for the broker's time, and none is moved once that is spent.
     mutating func admit(minBatchSize: Int?, isRationed: Bool, at now: Duration) {
         credit = min(Self.allowance.most, credit + (now - creditedAt) / .seconds(1) * Self.allowance.perSecond)
         creditedAt = now

@@ -3,7 +3,8 @@ import WarrenManagementModel
 
 /// How a monitor diagnoses its broker.
 package struct DiagnosisOptions: Sendable {
-    /// See ``Diagnosis/Diagnosis/init(patience:wallClock:)``.
+    /// How long a consumer may hold a message before that counts as a problem. All other waiting times of the diagnosis
+    /// are multiples of it. See ``Diagnosis/Diagnosis/init(patience:wallClock:)``.
     package var patience: Seconds
     /// Whether to poll as fast as is useful, for a short check. Lists are then read as often as they change, and
     /// requests for individual objects are not rate-limited.
@@ -20,9 +21,11 @@ package struct DiagnosisOptions: Sendable {
 struct Survey: Sendable {
     /// Trends need a few readings soon after the start, so lists are read more often for this long.
     private static let earlyTime = Duration.seconds(20)
-    /// A list with a shorter interval than this is treated as changing figures, and any other list as settings.
+    /// The interval that separates two kinds of list. A list that is polled more often than this holds figures that
+    /// keep changing, such as message counts. Any other list holds settings, which may be read much less often.
     private static let settingsInterval = Duration.seconds(30)
-    /// See ``Pace/costFactor``.
+    /// For each kind of list, the minimum ratio of its polling interval to the time that the broker needs to produce
+    /// it. See ``Pace/costFactor``.
     private static let costFactors = (
         inDoubt: 5, urgent: PollingLimits.longListCostFactor, figures: 150, settings: 500
     )
@@ -34,7 +37,7 @@ struct Survey: Sendable {
     private static let absentInterval = Duration.seconds(300)
     /// A list is overdue this long after it would have turned stale on the screen.
     private static let grace = Duration.seconds(10)
-    /// If no answer arrives, the diagnosis is evaluated after this many ticks.
+    /// The maximum time between two evaluations of the diagnosis if no answer arrives, as a multiple of `tick`.
     private static let maxTicksBetweenEvaluations = 1.5
 
     private let options: DiagnosisOptions
@@ -71,8 +74,8 @@ struct Survey: Sendable {
 
     var listsInDoubt: Set<Source> { diagnosis.listsInDoubt }
 
-    /// The lists to poll. They change only with the arguments, with ``listsInDoubt``, and after an
-    /// ``Answer/absent(_:)``.
+    /// Returns the lists that the diagnosis needs polled. The result changes only if the arguments or ``listsInDoubt``
+    /// change, or after the broker has reported a list as absent.
     mutating func listNeeds(_ broker: Circumstances, vhost: String?, isEarly: Bool) -> [Need] {
         let capabilities = broker.capabilities
         tick = max(
@@ -83,8 +86,8 @@ struct Survey: Sendable {
             let pace = pace(of: source, isEarly: isEarly, isEmbedded: capabilities.isEmbedded)
             lists[source] = query(for: source, broker, vhost: vhost).map { ($0, pace) }
             guard let query = lists[source]?.query else { continue }
-            // Poll a list in doubt faster. `lists` keeps the normal pace, so that the list does not become overdue
-            // sooner.
+            // Poll a list faster while a rule of the diagnosis needs to see it again before it can decide. `lists`
+            // keeps the normal pace, so that the list does not become overdue sooner.
             let requestedPace =
                 listsInDoubt.contains(source) ? Pace(interval: tick, costFactor: Self.costFactors.inDoubt) : pace
             needs.append(Need(query: query, priority: .background, pace: requestedPace))
@@ -114,6 +117,7 @@ struct Survey: Sendable {
         case .queues where vhost == nil && broker.counting != .off && broker.capabilities.product == .rabbitMQ:
             .counts(vhost: nil)
         case .queues where vhost == nil && broker.counting == .prometheus: .counts(vhost: nil)
+        // Skip the separate list of settings, because the complete list of queues already contains them.
         case .settings where !broker.longLists.contains(.queues): nil
         case .exchanges where !broker.longLists.contains(.exchanges): .exchanges(vhost: nil)
         case .connections where !broker.longLists.contains(.connections): .connections(vhost: nil)
@@ -126,13 +130,16 @@ struct Survey: Sendable {
         guard !absent.contains(source) else { return Pace(interval: Self.absentInterval) }
         let scaledInterval = source.interval * (options.patience / Diagnosis.defaultPatience)
         let usualInterval = max(tick, scaledInterval.rounded(.down, to: tick))
-        var pace =
-            source.interval < Self.settingsInterval
-            ? Pace(
+        let holdsChangingFigures = source.interval < Self.settingsInterval
+        var pace: Pace
+        if holdsChangingFigures {
+            pace = Pace(
                 interval: isEarly ? tick : usualInterval, costFactor: Self.costFactors.figures,
                 maxInterval: Self.maxFiguresInterval)
-            : Pace(
+        } else {
+            pace = Pace(
                 interval: usualInterval, costFactor: Self.costFactors.settings, maxInterval: Self.maxSettingsInterval)
+        }
         if isEmbedded { pace.interval = tick }
         if options.isHurried || source == .queues { pace.costFactor = Self.costFactors.urgent }
         return pace
@@ -288,7 +295,7 @@ extension EndpointError {
 }
 
 extension MonitorState {
-    /// Nil before the first answer about the nodes.
+    /// The state of each node, in the form that the diagnosis takes; nil before the first answer about the nodes.
     var nodeReports: [NodeReport]? {
         guard nodes.value != nil || !cluster.nodes.isEmpty else { return nil }
         // Use the times of the nodes' states only if they were polled, because Warren's own timeline has a different
