@@ -11,7 +11,7 @@ struct QueueEntry: BitwiseCopyable {
     static let persistent: UInt32 = 2
     /// Bit in `flags`: the message is in the journal, so its removal must be journaled too.
     static let journaled: UInt32 = 4
-    /// Bit in `flags`: the record is only in the journal and must be read back before delivery.
+    /// Bit in `flags`: the record is only in the journal and must be read from disk before delivery.
     static let cold: UInt32 = 8
     /// Bit in `flags`: the body is in chunks, which are separate records in the journal.
     static let chunked: UInt32 = 16
@@ -158,7 +158,7 @@ struct QueueEntry: BitwiseCopyable {
             sequence: sequence, cold: location, bodyBytes: bodyBytes, flags: flags & Self.ownFlags, expiry: expiry)
     }
 
-    /// The same message, read back into memory.
+    /// The same message after it has been read from disk into memory.
     func warmed(at record: RecordPosition) -> QueueEntry {
         QueueEntry(
             sequence: sequence, place: record.rawValue, bodyBytes: bodyBytes, flags: flags & ~Self.cold, detail: detail)

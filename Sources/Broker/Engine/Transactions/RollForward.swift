@@ -127,7 +127,7 @@ final class RollForward {
 
     // MARK: Ticks
 
-    /// Schedules an outbox for this tick or the next.
+    /// Schedules an outbox to do its pending work in this tick or the next.
     func schedule(_ outbox: TransactionOutbox) {
         guard !outbox.isScheduled else { return }
         outbox.isScheduled = true
@@ -157,7 +157,7 @@ final class RollForward {
         return false
     }
 
-    /// Does one slice of work for each outbox that has any.
+    /// Lets each scheduled outbox do one tick's worth of work.
     func proceed() {
         let dueOutboxes = due
         due.removeAll(keepingCapacity: true)

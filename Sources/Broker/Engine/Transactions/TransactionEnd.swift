@@ -1,8 +1,8 @@
 internal import WarrenAMQP
 internal import WarrenJournal
 
-/// A transaction that is committed or rolled back, one slice per tick. Once begun, a commit is completed even if its
-/// channel or its client is gone.
+/// The commit or rollback of a transaction. The work is divided into slices, each small enough for one tick of the
+/// event loop. Once begun, a commit is completed even if its channel or its client is gone.
 ///
 /// A commit is journaled atomically: the changes to local queues, and the messages that go into outboxes for other
 /// participants. Once that is durable, the transaction is committed. Then the outboxes send their messages (see
@@ -15,9 +15,9 @@ final class TransactionEnd: CommitWaiter {
         /// Whether the commit waits until the participant has its part.
         let isAwaited: Bool
         var manifest = OutboxManifest()
-        /// Bytes of its dead letters.
+        /// The total size of the dead letters in this part, in bytes.
         var deadLetterBytes = 0
-        /// Its number in the outbox, once it is journaled.
+        /// The transaction number that the outbox gave this part; 0 until the part is journaled.
         var number: UInt64 = 0
     }
 
@@ -29,11 +29,12 @@ final class TransactionEnd: CommitWaiter {
         case preparing
         /// Waits for the previous commit from the same node to finish, or for the disk to catch up.
         case prepared
-        /// Puts messages into queues and settles deliveries, one slice per tick.
+        /// Messages are being put into queues and deliveries are being settled, a limited number in each tick.
         case applying
         /// Everything is in the journal, and waits for the disk.
         case written
-        /// The transaction is committed. Returns unroutable messages, and forwards settlements, one slice per tick.
+        /// The transaction is committed. Unroutable messages are being returned and settlements are being forwarded, a
+        /// limited number in each tick.
         case durable
         /// Waits for the parts of other nodes, quorum queues and mirrors.
         case awaitingParts
@@ -41,11 +42,11 @@ final class TransactionEnd: CommitWaiter {
         case over
     }
 
-    /// How a slice of `applying` has ended.
+    /// The result of one tick's work in the `applying` phase.
     private enum Progress {
         case whole
         case unfinished
-        /// A message is being read back. The task is scheduled again afterwards.
+        /// A message is being read from disk. The task is scheduled again afterwards.
         case reading
     }
 
@@ -61,7 +62,7 @@ final class TransactionEnd: CommitWaiter {
     // What is still to be done.
     private var publishes: ArraySlice<Publish>
     private var settlements: ArraySlice<PendingSettlement>
-    /// See `Transaction.marks`.
+    /// The boundaries between the transactions that another node has sent as one batch; see `Transaction.marks`.
     private let marks: [(publishes: Int, transaction: UInt64, isRepeated: Bool)]
     /// Whether any unapplied transaction in `marks` may have been sent before. If so, consumers may already have
     /// received its messages, so they are marked as redelivered.
@@ -92,7 +93,8 @@ final class TransactionEnd: CommitWaiter {
 
     /// The number of parts that other nodes, quorum queues or mirrors have not completed yet.
     private var pendingParts = 0
-    /// Whether a part is lost, or may be.
+    /// Whether the part of the commit for another node, a quorum queue or a mirror has failed or has an unknown
+    /// outcome.
     private var isIncomplete = false
 
     /// Ends a channel's transaction.
@@ -135,8 +137,8 @@ final class TransactionEnd: CommitWaiter {
 
     // MARK: Events
 
-    /// Does one slice of the work. Returns true if the task is finished or waits for another event, and false if it
-    /// must be scheduled again.
+    /// Does one tick's worth of the work. Returns true if the task is finished or waits for another event, and false if
+    /// it must be scheduled again.
     func proceed(in node: Node) -> Bool {
         switch phase {
         case .new:
@@ -169,7 +171,8 @@ final class TransactionEnd: CommitWaiter {
         if !forwardSlice(in: node) { node.scheduleTask(.endTransaction(self)) }
     }
 
-    /// A part that the commit waited for is done, or may be lost.
+    /// Called when another node, a quorum queue or a mirror has finished its part of the commit. `isDone` is false if
+    /// that part may be lost.
     func partEnded(isDone: Bool, in node: Node) {
         pendingParts -= 1
         if !isDone { isIncomplete = true }
@@ -298,8 +301,8 @@ final class TransactionEnd: CommitWaiter {
 
     // MARK: Applying
 
-    /// Applies one slice of the transaction, and finishes its records in the journal after the last slice. The result
-    /// means the same as that of `proceed`.
+    /// Applies as much of the transaction as fits into one tick. Once all of it is applied, writes its final records to
+    /// the journal. Returns false if the task must be scheduled again.
     private func applySlice(in node: Node) -> Bool {
         guard isJournaled(in: node) else {
             guard apply(in: node) == .whole else { return false }
@@ -326,7 +329,7 @@ final class TransactionEnd: CommitWaiter {
         }
     }
 
-    /// Closes the commit in the journal after its last slice. `durable` is called when it is on disk.
+    /// Closes the commit in the journal once all of it has been applied. `durable` is called when it is on disk.
     private func closeAndAwaitDisk(in node: Node) {
         phase = .written
         if let number {
@@ -532,8 +535,9 @@ final class TransactionEnd: CommitWaiter {
 
     // MARK: After the disk
 
-    /// Sends a slice of the returned messages, then forwards a slice of the settlements, and finally commits those
-    /// settlements. Returns true if everything is done, or if it must wait until a large body has been sent.
+    /// Returns unroutable messages to the client, then forwards the settlements, and finally commits those settlements.
+    /// Each call handles a limited number of them. Returns true if everything is done, or if it must wait until a large
+    /// body has been sent.
     private func forwardSlice(in node: Node) -> Bool {
         let channel = openChannel(in: node)
         for _ in 0..<min(returns.count, node.sliceLimit(Limits.sliceEntries)) {

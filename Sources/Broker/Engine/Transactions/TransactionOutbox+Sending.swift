@@ -78,7 +78,7 @@ extension TransactionOutbox {
         }
     }
 
-    /// The relay has room again.
+    /// Resumes the sending that was paused because too many bytes were waiting on the relay.
     func relayHasRoomAgain() {
         if case .sending = phase, !steps.isEmpty { node.rollForward.schedule(self) }
     }
@@ -114,7 +114,7 @@ extension TransactionOutbox {
         }
     }
 
-    /// Whether all messages to be sent are in memory; starts to read back missing ones.
+    /// Returns whether all messages to be sent are in memory. Starts reading the missing ones from disk.
     private func isInMemory() -> Bool {
         var hasAllChunks = true
         for case .message(let message, _) in steps {
@@ -130,7 +130,7 @@ extension TransactionOutbox {
         return hasAllChunks
     }
 
-    /// Starts to read back the chunks of a message that are not in memory. Returns true if none is missing.
+    /// Starts reading a message's chunks from disk if they are not in memory. Returns true if none is missing.
     private func loadChunks(of entry: QueueEntry) -> Bool {
         guard entry.isChunked || Int(entry.bodyBytes) > Limits.chunkBytes else { return true }
         var hasAllChunks = true

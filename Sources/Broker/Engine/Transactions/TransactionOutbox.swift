@@ -58,7 +58,7 @@ final class TransactionOutbox: CommitWaiter {
     /// The sequences of messages that the participant has stored, but that are still behind others in `messages`.
     /// Messages are removed only from the front.
     private var settledSequences: Set<UInt64> = []
-    /// Whether messages are being read back from the journal.
+    /// Whether messages or manifests are being read from disk into memory.
     var isFetching = false
     /// The connection to a home.
     weak var relay: Relay?
@@ -120,7 +120,7 @@ final class TransactionOutbox: CommitWaiter {
         node.rollForward.schedule(self)
     }
 
-    /// The two queues have been restored from the journal.
+    /// Resumes sending after `messages` and `manifests` have been restored from the journal.
     func restored() {
         lastDurable = manifests.lastSequence
         lastRestored = lastDurable
@@ -132,7 +132,7 @@ final class TransactionOutbox: CommitWaiter {
 
     // MARK: Out
 
-    /// Does one slice of the pending work.
+    /// Does one tick's worth of work: sends transactions, or removes those that the participant has stored.
     func proceed() {
         guard !isFetching, node.isServing, node.store.failure == nil, !node.isShuttingDown else { return }
         if steps.isEmpty {
@@ -198,7 +198,7 @@ final class TransactionOutbox: CommitWaiter {
         return bytes
     }
 
-    /// Forgets the steps, which must be gathered again.
+    /// Discards the current steps, so that the next call of `proceed` collects them again.
     func gatherAgain() { steps = [] }
 
     /// The entries of a manifest that is in memory; nil if they are malformed.
@@ -221,7 +221,8 @@ final class TransactionOutbox: CommitWaiter {
         return idBytes + headBytes + Int(entry.bodyBytes)
     }
 
-    /// Reads back a run of messages that are only in the journal; sending resumes afterwards.
+    /// Reads the next messages that are only on disk into memory, starting at index `place` of the queue. Sending
+    /// resumes afterwards.
     func readBack(_ queue: ClassicQueue, from place: Int) {
         var coldEntries: [QueueEntry] = []
         var bytes = 0
@@ -333,7 +334,8 @@ final class TransactionOutbox: CommitWaiter {
         for commit in storedCommits where commit.isAwaited { commit.end.partEnded(isDone: true, in: node) }
     }
 
-    /// Removes the messages that have been sent, in slices.
+    /// Removes the messages that the participant has stored, starting at step `first`. Each call handles a limited
+    /// number of steps.
     private func removeSentMessages(from first: Int) {
         let end = min(steps.count, first + node.sliceLimit(Limits.sliceEntries))
         for step in steps[first..<end] {

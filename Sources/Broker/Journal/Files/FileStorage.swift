@@ -53,13 +53,13 @@ package final class FileStorage: Storage, @unchecked Sendable {
         prepareNextSegment()
     }
 
-    /// Always true.
+    /// Always true, because the records are stored in files.
     package var keepsBytes: Bool { true }
 
     /// Free bytes in the file system for this user.
     package var freeBytes: Int? { directory.freeBytes }
 
-    /// Writes and syncs on a thread of its own.
+    /// Writes and syncs a batch on the writer thread, then calls `completed` on the owner's event loop.
     package func write(_ batch: JournalBatch, completed: @escaping (StorageError?) -> Void) {
         pendingCompletion = completed
         writer.run { [self] in
@@ -186,8 +186,9 @@ package final class FileStorage: Storage, @unchecked Sendable {
 
     private var preparedName: String { directory.path + "/prepared" }
 
-    /// Space is preallocated only if the disk has this many times as much free. The other nodes of a cluster
-    /// preallocate at the same moment, and a node stops if a write finds the disk full.
+    /// The minimum free disk space for preallocating a segment, as a multiple of the preallocated size. The margin is
+    /// needed because the other nodes of a cluster preallocate at the same moment, and a node stops if a write finds
+    /// the disk full.
     private static let minFreeSpaceFactor = 16
 
     /// Preallocates the next segment by filling a file with zeros, because writing into existing blocks costs the disk

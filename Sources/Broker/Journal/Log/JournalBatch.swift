@@ -4,7 +4,7 @@ public final class JournalBatch: @unchecked Sendable {
     static let firstCapacity = 1 << 16
     /// An upper bound on the size of a record, large enough for the largest message.
     static let maxRecordBytes = 1 << 30
-    /// A batch that has grown beyond this size frees its memory when it is reset.
+    /// The maximum capacity, in bytes, that a batch keeps when it is reset. A larger buffer is freed.
     private static var maxRetainedBytes: Int { 1 << 24 }
 
     @exclusivity(unchecked) private(set) var memory: UnsafeMutableRawPointer

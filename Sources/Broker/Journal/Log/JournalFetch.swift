@@ -5,9 +5,10 @@ internal import CWarrenJournal
 /// The loop makes the request. The storage carries it out on a thread of its own, in as few reads as the locations
 /// allow, and hands the same object back. Each payload is checked against the checksum in its record's header.
 package final class JournalFetch: @unchecked Sendable {
-    /// Records that are at most this far apart are fetched in one read, together with the bytes between them.
+    /// The maximum distance, in bytes, between two records that are fetched in one read. The bytes between them are
+    /// read too.
     static let gapBytes = 8192
-    /// The maximum size of one read; a single record may be longer.
+    /// The maximum size of one read, in bytes. A single record that is larger is still read whole.
     static let spanBytes = 4 << 20
 
     /// A request for one record.

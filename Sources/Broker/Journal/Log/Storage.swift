@@ -27,7 +27,7 @@ package protocol Storage: AnyObject {
 }
 
 extension Storage {
-    /// Unknown by default.
+    /// Nil by default, which means that the free space is unknown.
     package var freeBytes: Int? { nil }
 }
 
@@ -49,7 +49,7 @@ package final class VolatileStorage: Storage {
     /// Makes a storage that keeps nothing.
     package init() {}
 
-    /// Always false.
+    /// Always false, because nothing is stored.
     package var keepsBytes: Bool { false }
 
     /// Completes at once.

@@ -150,8 +150,8 @@ public final class VolatileSegments {
         return slot != active && slot != relocationSlot && segments[slot].live < segments[slot].capacity / 4
     }
 
-    /// Copies a lone record into the segment for relocated records, and drops one reference to the original. The copy
-    /// has one reference.
+    /// Copies a record out of a mostly unused segment into the segment for relocated records, and drops one reference
+    /// to the original. The copy has one reference.
     public func relocate(_ record: RecordPosition) -> RecordPosition {
         let source = bytes(of: record)
         let size = (source - Self.headerBytes).load(as: Header.self).size

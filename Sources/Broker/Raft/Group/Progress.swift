@@ -27,7 +27,8 @@ struct Progress: Sendable {
     /// The commit index that the member knows, and the one last sent to it.
     var knownCommit: UInt64 = 0
     var sentCommit: UInt64 = 0
-    /// The latest round of leadership checks for reads that the member has answered, and the latest round sent to it.
+    /// Before a leader answers reads, it checks that it still leads with a numbered round of appends. These are the
+    /// latest round that the member has answered, and the latest round sent to it.
     var knownRound: UInt64 = 0
     var sentRound: UInt64 = 0
     /// Whether the next probe has no entries, because it only asks what the member has.

@@ -76,7 +76,7 @@ extension RaftGroup {
     /// Whether the present term and vote are durable.
     var isHardStateDurable: Bool { !isHardStateUnwritten && hardStateTicket <= durableTicket }
 
-    /// Holds a promise back until everything up to now is durable.
+    /// Delays a vote or a vote request until all changes made so far to the log and the hard state are durable.
     mutating func hold(_ promise: HeldMessage.Promise) {
         // Unwritten changes will be part of the next write.
         let awaitedTicket = hasUnwritten ? lastTicket + 1 : lastTicket
@@ -141,7 +141,7 @@ extension RaftGroup {
         if appliedIndex < commitIndex, !isHeld { needsFlush = true }
     }
 
-    /// Gives out committed entries to be applied, a limited number at a time.
+    /// Passes committed entries to the owner to be applied, at most `RaftSettings.maxApplyEntries` in one call.
     mutating func apply(into output: inout RaftOutput) {
         guard appliedIndex < commitIndex, !isInstallingSnapshot, !isApplyingHeld else { return }
         let lastIndex = min(commitIndex, appliedIndex + UInt64(settings.maxApplyEntries))

@@ -108,7 +108,8 @@ extension RaftGroup {
     }
 }
 
-/// A read that waits for its round to be confirmed.
+/// A read that waits until a majority has confirmed that this member still leads. `round` identifies the appends that
+/// ask for that confirmation.
 struct PendingRead: Sendable {
     let context: UInt64
     let index: UInt64

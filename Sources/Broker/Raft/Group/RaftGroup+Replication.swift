@@ -83,7 +83,8 @@ extension RaftGroup {
         window.count < settings.maxInflightAppends && window.bytes < settings.maxInflightBytes
     }
 
-    /// Sends an empty append to a voter that has not been sent the latest `round`, because reads wait for its reply.
+    /// Sends a voter an empty append if it has not been sent the latest leadership check (see `round`). Pending reads
+    /// can be answered only after a majority has replied to that check.
     private mutating func sendIfRoundIsNew(_ peer: Int, now: UInt64, into output: inout RaftOutput) {
         guard progress[peer].isVoter, progress[peer].sentRound < round else { return }
         var unusedBatch: [RaftEntry] = []
@@ -167,15 +168,15 @@ extension RaftGroup {
         }
     }
 
-    /// Whether the leader expects no more replies from a peer: the peer has all entries, knows the commit index and, if
-    /// it is a voter, has confirmed the round that reads wait for.
+    /// Whether the leader expects no more replies from a peer. That is so if the peer has all entries, knows the commit
+    /// index and, if it is a voter, has answered the leadership check that pending reads wait for.
     func expectsNoReply(from peer: Progress) -> Bool {
         let isUpToDate = peer.match == log.last.index && peer.knownCommit >= commitIndex
         guard isUpToDate, peer.state == .replicate else { return false }
         return !peer.isVoter || peer.knownRound >= awaitedRound
     }
 
-    /// The latest round that a read waits for.
+    /// The number of the latest leadership check (see `round`) that a pending read waits for; 0 if no read is pending.
     private var awaitedRound: UInt64 { reads.last?.round ?? 0 }
 
     /// Records a reply from a peer, and schedules a retry if more replies are expected.

@@ -117,7 +117,8 @@ extension RaftGroup {
 
     mutating func receive(_ reply: SnapshotReply, from peer: MemberID, now: UInt64) {
         guard role == .leader, let peer = progressIndex(of: peer) else { return }
-        // A snapshot reply confirms no round of reads.
+        // Before a leader answers a read, it checks that it still leads with a numbered round of appends. A snapshot
+        // reply is not an answer to such a check, so pass round 0, which leaves the peer's `knownRound` unchanged.
         recordReply(from: peer, round: 0, now: now)
         guard progress[peer].state == .snapshot, reply.index == progress[peer].snapshot?.position.index,
             reply.nextOffset <= progress[peer].snapshotEnd

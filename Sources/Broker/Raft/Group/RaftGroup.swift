@@ -123,7 +123,7 @@ public struct RaftGroup: Sendable {
     // As follower.
     /// The highest index up to which the log is known to match that of this term's leader.
     var verifiedIndex: UInt64
-    /// The highest `round` received from the leader, which replies send back.
+    /// The number of the latest leadership check (`Append.round`) received from the leader. Replies repeat this number.
     var leaderRound: UInt64 = 0
     /// Whether the leader gets a reply at the next flush.
     var isReplyDue = false
@@ -144,7 +144,8 @@ public struct RaftGroup: Sendable {
     /// The number of the latest round of appends with which this member confirms that it still leads, before it answers
     /// reads.
     var round: UInt64 = 0
-    /// Whether the appends of `round` have yet to be sent.
+    /// Whether the appends for the latest leadership check have yet to be sent. Until they are, new reads can share
+    /// that check.
     var isRoundUnsent = false
     var reads: [PendingRead] = []
     /// The pending leadership transfer. It is kept until the next leader is known, even after this member steps down.

@@ -39,7 +39,7 @@ public struct RaftSettings: Sendable {
     /// How long a leader keeps old entries for a follower that makes no progress, when the owner wants to free their
     /// memory. The time is long because a sync on a busy disk can take seconds.
     public var maxStandstill: UInt64 = 10_000_000_000
-    /// By how many entries a learner may be behind when it is made a voter (thesis §4.2.1).
+    /// The maximum number of entries that a learner may be behind the leader when it is made a voter (thesis §4.2.1).
     public var maxPromotionLag: UInt64 = 64
 
     /// Whether the values are consistent: for example, a leader retries before it would step down, and no limit is 0.

@@ -50,7 +50,7 @@ struct RaftLog: Sendable {
         byteCount += entry.payload.bytes.count
     }
 
-    /// Drops the entry and all later ones.
+    /// Drops the entry at `index` and all later ones.
     mutating func truncate(from index: UInt64) {
         precondition(index > base.index, "what is below the base is committed")
         guard index <= last.index, let term = term(at: index - 1) else { return }
@@ -65,7 +65,7 @@ struct RaftLog: Sendable {
         if keptInLastBlock > 0 { blocks[fullBlocks].removeLast(blocks[fullBlocks].count - keptInLastBlock) }
     }
 
-    /// Drops the entry and all before it.
+    /// Drops the entry at `index` and all earlier ones.
     mutating func drop(through index: UInt64) {
         guard index > base.index, let term = term(at: index) else { return }
         let firstDroppedIndex = base.index + 1

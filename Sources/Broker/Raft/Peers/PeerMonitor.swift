@@ -74,7 +74,8 @@ package struct PeerMonitor: Sendable {
     package let incarnation: UInt64
     /// Nanoseconds between heartbeats.
     package let interval: UInt64
-    /// A peer is down after this many heartbeats of this node without a message from the peer.
+    /// The number of heartbeats that this node sends without receiving a message from a peer before the peer counts as
+    /// down.
     package let maxSilentHeartbeats: Int
     /// Sorted by node.
     private var peers: [Peer] = []
@@ -87,7 +88,7 @@ package struct PeerMonitor: Sendable {
     ///   - incarnation: Higher than at any start before, and not 0.
     ///   - peers: The other nodes.
     ///   - interval: Nanoseconds between heartbeats.
-    ///   - patience: A peer is down after this many heartbeats without a message from it.
+    ///   - maxSilentHeartbeats: The number of unanswered heartbeats after which a peer counts as down.
     ///   - now: The time, in nanoseconds.
     package init(
         node: UInt32, incarnation: UInt64, peers: [UInt32], interval: UInt64 = 100_000_000,

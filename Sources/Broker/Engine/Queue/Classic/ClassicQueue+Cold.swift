@@ -2,11 +2,12 @@ internal import WarrenJournal
 
 /// A classic queue's progress in reading cold messages (those that are only on disk) back into memory.
 struct ReadAhead {
-    /// Messages up to this sequence have been checked for reading back.
+    /// The sequence up to which the queue has searched for messages that must be read from disk.
     var checkedUpTo: UInt64 = 0
-    /// The maximum number of messages to read back in the next run.
+    /// The maximum number of messages that the next disk read may load.
     var runLength = Limits.fetchedFirst
-    /// How many more messages may be taken from `sorted` before the queue checks whether to read ahead.
+    /// How many more messages may be taken from `ClassicQueue.sorted` before the queue checks whether to load further
+    /// messages from disk.
     var untilCheck = 0
     var isUnderWay = false
 }
@@ -35,7 +36,8 @@ struct EvictionProgress {
 extension ClassicQueue {
     // MARK: Reading back
 
-    /// Whether the first message is in memory. Starts reading it back if not, and reads the next ones ahead.
+    /// Returns whether the first message is in memory, and starts reading it from disk if it is not. Also loads the
+    /// following messages before consumers reach them.
     @inline(never)
     func prepareHead() -> Bool {
         guard let head = firstEntry else { return true }
@@ -50,7 +52,8 @@ extension ClassicQueue {
         return true
     }
 
-    /// Whether the checked messages at the head amount to less than half a run.
+    /// Whether it is time for the next disk read, because consumers have used up at least half of the messages that the
+    /// previous read covered.
     private func isReadAheadDue(head: QueueEntry) -> Bool {
         // The sequences in `sorted` may have gaps, so count the messages taken instead.
         guard sorted.isEmpty else { return reading.untilCheck < 0 }
@@ -58,10 +61,12 @@ extension ClassicQueue {
         return reading.checkedUpTo < head.sequence + halfRun
     }
 
-    /// Reads back the next run of cold messages: first those in `sorted`, then those in `ready` from `sequence` on.
+    /// Reads the next group of cold messages from disk into memory: first those in `sorted`, then those in `ready` from
+    /// `sequence` on.
     private func fetch(from sequence: UInt64) {
         let (coldEntries, bytes) = collectColdRun(from: sequence)
-        // Check again after half of this run. A run has fewer messages than `runLength` if it reached the byte limit.
+        // Plan the next read for when consumers have taken half of these messages. There are fewer than `runLength` of
+        // them if they reached the byte limit.
         let actualRunLength = bytes < Limits.fetchedBytes ? reading.runLength : coldEntries.count
         reading.untilCheck = actualRunLength / 2
         guard !coldEntries.isEmpty else { return }
@@ -74,7 +79,8 @@ extension ClassicQueue {
         }
     }
 
-    /// Collects the cold messages of the next run and the size of their bodies. Advances `reading.checkedUpTo`.
+    /// Returns the cold messages that the next disk read should load, and the total size of their bodies. Advances
+    /// `reading.checkedUpTo`.
     private func collectColdRun(from sequence: UInt64) -> (entries: [QueueEntry], bytes: Int) {
         var coldEntries: [QueueEntry] = []
         var bytes = 0
@@ -108,7 +114,8 @@ extension ClassicQueue {
         node.store.fetch(pieces) { fetch, _ in withExtendedLifetime(queue) { completed(fetch) } }
     }
 
-    /// Replaces a cold entry by the message that was read back, if it is still in the queue and still cold.
+    /// Replaces a cold entry with the message that was read from disk, if the entry is still in the queue and still
+    /// cold.
     func warm(_ requestedEntry: QueueEntry, from fetch: JournalFetch, _ index: Int) {
         guard !queue.isDeleted else { return }
         let isReplaced = update(requestedEntry.sequence) { [self] entry in
@@ -118,8 +125,8 @@ extension ClassicQueue {
         if isReplaced { coldReady -= 1 }
     }
 
-    /// The entry of a message that was read back. If the read failed or found another record, reports a failure of the
-    /// store and returns nil.
+    /// Returns the in-memory entry of a message that was read from disk. If the read failed or found a different
+    /// record, reports a failure of the store and returns nil.
     func warmed(_ entry: QueueEntry, from fetch: JournalFetch, _ index: Int) -> QueueEntry? {
         do throws(StorageError) {
             guard let warmEntry = try entryIfFound(entry, in: fetch, index) else {
@@ -133,7 +140,8 @@ extension ClassicQueue {
         }
     }
 
-    /// The entry of a message that was read back; nil if the journal has another record there.
+    /// Returns the in-memory entry of a message that was read from disk; nil if the journal has a different record at
+    /// the message's location.
     func entryIfFound(
         _ entry: QueueEntry, in fetch: JournalFetch, _ index: Int
     ) throws(StorageError) -> QueueEntry? {
@@ -148,7 +156,7 @@ extension ClassicQueue {
         return record.map(entry.warmed)
     }
 
-    /// Resumes dead-lettering and deliveries after a read.
+    /// Resumes the dead-lettering and the deliveries that waited for messages to be read from disk.
     private func resumeAfterFetch() {
         if coldReady == 0 { reading.runLength = Limits.fetchedFirst }
         if queue.deadLetters != nil || !rejected.isEmpty, !queue.isDeleted { resumeDeadLettering() }

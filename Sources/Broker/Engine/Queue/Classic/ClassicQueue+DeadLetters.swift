@@ -6,7 +6,7 @@ struct DeadLetterWait {
     var retry: Instant?
     /// The sequences of the expired messages among `ClassicQueue.rejected`.
     var expired: Set<UInt64> = []
-    /// Whether rejected messages are being read back.
+    /// Whether rejected messages are being read from disk.
     var isFetching = false
     /// Whether `resumeDeadLettering` will be called once a chunk has been read.
     var isReadingChunks = false
@@ -21,7 +21,8 @@ struct DeadLetterWait {
 /// Dead-lettering from this queue. This may have to wait: the message must be in memory, and the node must have budget
 /// left in this tick and room for the dead letter.
 extension ClassicQueue {
-    /// Whether everything that a dead letter needs is in memory. Starts reading back missing chunks.
+    /// Returns whether a message and its whole body are in memory, as dead-lettering requires. If only chunks of the
+    /// body are missing, starts reading them from disk.
     func ensureInMemory(_ entry: QueueEntry) -> Bool {
         guard !entry.isCold else { return false }
         guard entry.isChunked || Int(entry.bodyBytes) > Limits.chunkBytes else { return true }
@@ -41,7 +42,7 @@ extension ClassicQueue {
 
     /// Whether the first message can be dropped or dead-lettered now. If not, the queue retries later.
     func canDropHead() -> Bool {
-        // While the limits are not final, the queue may still turn out to have a dead-letter exchange.
+        // Until the node knows the final policies, the queue may still turn out to have a dead-letter exchange.
         let mayNeedDeadLetter = queue.deadLetters != nil || !node.areLimitsFinal
         guard mayNeedDeadLetter, let head = firstEntry else { return true }
         guard node.store.failure == nil else { return false }
@@ -62,7 +63,7 @@ extension ClassicQueue {
         node.watch(queue, until: deadline)
     }
 
-    /// Retries dead-lettering if it is time.
+    /// Retries dead-lettering and the postponed requests, if the time set by `retryDeadLetteringLater` has come.
     func retryDeadLetteringIfDue() {
         guard let deadline = deadLettering.retry, deadline <= node.now else { return }
         deadLettering.retry = nil
@@ -90,7 +91,7 @@ extension ClassicQueue {
         return true
     }
 
-    /// Retries dead-lettering after messages were read back.
+    /// Retries dead-lettering after the messages that it waited for have been read from disk.
     func resumeDeadLettering() {
         guard !queue.isDeleted else { return dropRejected() }
         deadLetterRejected()
@@ -119,7 +120,7 @@ extension ClassicQueue {
         }
     }
 
-    /// Reads back the next cold rejected messages, one run at a time.
+    /// Reads the next cold rejected messages from disk, and then dead-letters them. Only one such read runs at a time.
     private func fetchRejected() {
         guard !deadLettering.isFetching else { return }
         let coldEntries = nextColdRejected()
@@ -132,7 +133,7 @@ extension ClassicQueue {
         }
     }
 
-    /// Replaces cold rejected messages with those that were read back.
+    /// Replaces the cold entries in `rejected` with the messages that were read from disk.
     private func warmRejected(_ coldEntries: [QueueEntry], from fetch: JournalFetch) {
         for (index, requestedEntry) in coldEntries.enumerated() {
             _ = rejected.update(requestedEntry.sequence) { [self] entry in
@@ -158,7 +159,8 @@ extension ClassicQueue {
         return coldEntries
     }
 
-    /// Drops the waiting rejected messages: the queue is deleted, or another node leads it now.
+    /// Drops the rejected messages that wait to be dead-lettered. Called when the queue is deleted or another node
+    /// takes over as its leader.
     func dropRejected() {
         deadLettering.expired = []
         while let entry = rejected.popFirst() { node.drop(entry, of: queue) }

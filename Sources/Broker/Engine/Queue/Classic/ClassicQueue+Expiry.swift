@@ -25,7 +25,8 @@ extension ClassicQueue {
         return true
     }
 
-    /// Moves the expired first message out of the consumers' way if the limits are not final. Returns whether it did.
+    /// Moves the expired first message to `rejected` if consumers are waiting and the node's limits are not final yet.
+    /// Returns whether the message was moved.
     ///
     /// Nothing may be dead-lettered until the limits are final, which can take long during an import of definitions.
     /// The message would otherwise block deliveries until the messages behind it expire too.
@@ -66,7 +67,8 @@ extension ClassicQueue {
         node.watch(queue, until: deadline)
     }
 
-    /// The queue's timer has fired: for an expired head, or to retry dead-lettering.
+    /// Called when the queue's timer fires. Drops expired messages at the head, and retries dead-lettering if that is
+    /// due.
     func expiryTimerFired() {
         if let deadline = watchedExpiry, deadline <= node.now { watchedExpiry = nil }
         retryDeadLetteringIfDue()

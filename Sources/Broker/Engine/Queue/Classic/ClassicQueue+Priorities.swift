@@ -27,8 +27,8 @@ extension ClassicQueue {
         return sequence(ofArrival: lastArrival + 1, in: Int(maxPriority - min(priority, maxPriority)))
     }
 
-    /// `readyRanges` for a queue with priorities. The messages of a level above `takenUpTo` have never left the queue,
-    /// so one range covers them all, even though their sequences have gaps.
+    /// Computes `readyRanges` for a queue with priorities. Within a priority level, no message above `takenUpTo[level]`
+    /// has ever left the queue. So one range covers all of these, even though their sequences have gaps.
     var readyRangesByLevel: [ClosedRange<UInt64>] {
         var ranges: [ClosedRange<UInt64>] = []
         for level in levels {

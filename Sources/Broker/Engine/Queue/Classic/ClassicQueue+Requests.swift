@@ -52,7 +52,7 @@ extension ClassicQueue {
         return true
     }
 
-    /// See `Queue.carryOut`.
+    /// Carries out a request about this queue. Returns nil if the answer comes later; see `Queue.carryOut`.
     func carryOut(_ request: NodeRequest, from origin: Origin) throws(ProtocolException) -> NodeAnswer? {
         switch request {
         case .declareQueue:
@@ -105,7 +105,8 @@ extension ClassicQueue {
         if reading.isUnderWay || isHeldBack || deadLettering.retry != nil {
             queue.postpone(request, from: origin)
         } else {
-            // Expired messages used up this slice: try again for the messages behind them.
+            // Dropping expired messages has used up this tick's budget. Submit the request again to reach the messages
+            // behind them.
             node.submit(request, from: origin, in: queue.virtualHost)
         }
         return nil

@@ -14,7 +14,8 @@ extension ClassicQueue {
         return node.now.milliseconds(since: lastUsed) >= lifetime
     }
 
-    /// Checks whether the `expires` countdown is over, and continues it if not.
+    /// Returns whether the queue has been unused for longer than `expires` allows. If a check was due but the queue has
+    /// been used meanwhile, schedules the next check.
     func checkUnusedTimer() -> Bool {
         guard let watchedUse, watchedUse <= node.now else { return false }
         self.watchedUse = nil

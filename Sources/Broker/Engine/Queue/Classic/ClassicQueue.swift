@@ -86,7 +86,7 @@ final class ClassicQueue {
     }
 
     var limits: QueueLimits { queue.limits }
-    /// Memory of its entries, in bytes.
+    /// The memory that the queue's entries take, in bytes, without the messages themselves.
     var residentBytes: Int { ready.residentBytes + sorted.residentBytes + rejected.residentBytes }
     var readyCount: Int { ready.count + sorted.count }
     var lastArrival: UInt64 { QueueEntry.arrival(of: lastSequence) }
@@ -107,14 +107,14 @@ final class ClassicQueue {
         deliveredUpTo = lastArrival
     }
 
-    /// Counts a message that has become ready.
+    /// Adds the size of a message that has become ready to the queue's byte counts.
     @inline(__always)
     func addBytes(of entry: QueueEntry) {
         readyBytes &+= Int(entry.bodyBytes)
         readyPersistentBytes &+= entry.persistentBytes
     }
 
-    /// Counts a message that is no longer ready.
+    /// Subtracts the size of a message that is no longer ready from the queue's byte counts.
     @inline(__always)
     func subtractBytes(of entry: QueueEntry) {
         readyBytes &-= Int(entry.bodyBytes)
@@ -157,7 +157,8 @@ final class ClassicQueue {
         limits.isOver(count: readyCount + 1, bytes: readyBytes &+ bodyBytes)
     }
 
-    /// Whether a message is refused (RabbitMQ, "Queue Length Limit": reject-publish).
+    /// Whether the queue refuses a new message of this size because it is full (RabbitMQ, "Queue Length Limit":
+    /// reject-publish).
     func refuses(bodyBytes: Int) -> Bool {
         guard limits.rejectsPublishes else { return false }
         // Waiting consumers will take the ready messages in this tick, so only the new message counts against the
@@ -251,7 +252,8 @@ final class ClassicQueue {
 
     // MARK: Messages out
 
-    /// The next message in order, if any. Expired ones before it are dropped.
+    /// Removes and returns the next message to deliver, after dropping any expired ones before it. Returns nil if no
+    /// message can be delivered now.
     func popFirst() -> QueueEntry? {
         if isHeldBack { return nil }
         if hasExpiring, !dropExpired() { return nil }
@@ -284,7 +286,7 @@ final class ClassicQueue {
         return entry
     }
 
-    /// Removes all ready messages: the queue is empty at once, the memory is freed in slices.
+    /// Removes all ready messages. The queue is empty at once, but their memory is freed over several ticks.
     func discardReady() {
         if queue.isDeleted {
             dropRejected()
@@ -344,8 +346,8 @@ final class ClassicQueue {
             // Several consumers take turns with one message each. A sole consumer gets as many as it can take.
             let turnLength = rotation.activeCount == 1 ? budget : 1
             let deliveredCount = deliverRun(to: consumer, limit: turnLength)
-            // Expired messages used up the tick's budget, or the first message is being read back. Deliveries resume
-            // later.
+            // Nothing was delivered, because dropping expired messages used up the tick's budget or the first message
+            // is being read from disk. Deliveries resume later.
             if deliveredCount == 0 { break }
             budget -= deliveredCount
             rotation.advance()

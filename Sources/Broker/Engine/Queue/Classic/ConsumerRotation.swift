@@ -3,7 +3,7 @@ internal import DequeModule
 /// The consumers of a classic queue that may take a delivery, ordered by priority. Consumers with the same priority
 /// take turns.
 struct ConsumerRotation {
-    /// Up to this many cancelled consumers are simply left in the rotation until their turn.
+    /// The maximum number of cancelled consumers that may stay in the rotation without causing a cleanup.
     private static var maxCancelled: Int { 64 }
 
     private var consumers = Deque<Consumer>()

@@ -5,7 +5,7 @@
 struct OpenCommits {
     private struct Part {
         let commit: UInt64
-        /// Arrival of its first message.
+        /// The arrival number of the commit's first message in this queue.
         let first: UInt64
         var count = 0
         var bytes = 0

@@ -16,7 +16,7 @@ struct DeadLetterTurn {
     /// Nesting depth: a queue can refuse a dead letter, which is then dead-lettered itself.
     var depth = 0
     var refused = Deque<RefusedMessage>()
-    /// Whether a task that dead-letters `refused` is scheduled.
+    /// Whether a task is scheduled that dead-letters the messages in `refused`.
     var isServingRefused = false
 
     /// Work that waits for the disk or other nodes to catch up.

@@ -65,7 +65,7 @@ extension QuorumMember {
             })
     }
 
-    /// The numbers of the dead letters that have not arrived.
+    /// The numbers of the dead letters that have not reached their target queues yet.
     private var waitingNumbers: Range<UInt64> {
         let end = machine.deadLettersTaken + UInt64(machine.deadLetters.count) + 1
         let lastArrived = max(machine.deadLettersTaken, deadLettering.arrived)
@@ -123,7 +123,8 @@ extension QuorumMember {
             lastNumber = number
         }
         guard !transaction.publishes.isEmpty else { return haveArrived(upTo: lastNumber) }
-        // Messages that may not have arrived are handed over again.
+        // If the commit is incomplete, some dead letters may not have reached their targets, so all of them are
+        // published again.
         let commitEnded = inThisTerm { [lastNumber] (member, isWhole: Bool) in
             if isWhole { member.haveArrived(upTo: lastNumber) } else { member.resumeHandover() }
         }
@@ -194,8 +195,9 @@ extension QuorumMember {
         node.offer(letter, completed: recordAnswers)
     }
 
-    /// Called when all target queues have answered an offer. If none refused, doubles the window. Otherwise shrinks the
-    /// window and retries after a growing pause.
+    /// Called when all target queues have answered an offer. If none refused, the next offer may contain twice as many
+    /// dead letters. Otherwise it contains only as many as were accepted (at least one), and follows after a growing
+    /// pause.
     private func offerEnded(_ numbers: Range<UInt64>, firstRefused: UInt64) {
         let arrivedNumbers = numbers.prefix { $0 < firstRefused }
         if !arrivedNumbers.isEmpty { deadLettering.pause = 0 }

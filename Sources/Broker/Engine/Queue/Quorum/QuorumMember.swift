@@ -5,9 +5,11 @@ internal import WarrenRaft
 final class QuorumMember: ReplicatedMachine {
     /// This bit is set in the ids of the queues' Raft groups, and not in that of the metadata group.
     private static let groupBit: UInt64 = 1 << 62
-    /// A snapshot is due when the log has grown to this many times the size of the queue's state.
+    /// The maximum size of the log, as a multiple of the size of the queue's state. A snapshot is due when the log
+    /// exceeds it.
     private static let maxLogToStateRatio = 2
-    /// The messages are repacked when their batches take this many times the memory of the messages themselves.
+    /// The maximum memory of the log batches that hold the messages, as a multiple of the messages' own size. Beyond
+    /// it, the messages are copied into new, compact batches.
     private static let maxBatchToMessageRatio = 4
 
     static func group(of queue: UInt64) -> UInt64 { queue | groupBit }

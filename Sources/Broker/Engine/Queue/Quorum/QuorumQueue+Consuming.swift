@@ -237,7 +237,8 @@ extension QuorumQueue {
 
     // MARK: Deliveries
 
-    /// Takes a delivery for one of this node's consumers.
+    /// Handles a delivery from the leader for one of this node's consumers. `count` is how often the message has been
+    /// requeued.
     func receive(_ id: UInt64, _ sequence: UInt64, count: UInt32, _ message: UnsafeRawBufferPointer) {
         guard let subscription = subscriptions[id], sequence > subscription.received else { return }
         guard sequence == subscription.received + 1 else {

@@ -49,7 +49,7 @@ final class QuorumQueue {
     var subscriptions: [UInt64: QuorumSubscription] = [:]
     /// The pseudo-consumers that hold the `basic.get` deliveries of a channel, or of one request of the control plane.
     var getters: [Origin: UInt64] = [:]
-    /// Ready messages, as last reported.
+    /// The number of ready messages, as last reported by the leader.
     var readyCount = 0
     private(set) var isDeleted = false
 
@@ -341,7 +341,8 @@ final class QuorumQueue {
         setRetryTimer()
     }
 
-    /// Forgets applied batches. A batch with an open request stays, because its answer may be lost.
+    /// Discards the batches that the leader has applied. A batch with an unanswered request is kept, because the answer
+    /// may be lost and the batch must then be sent again.
     func discardAppliedBatches() {
         let firstOpenRequest = requests.first?.number ?? .max
         while let batch = sentBatches.first, batch.last <= confirmed, batch.last < firstOpenRequest {

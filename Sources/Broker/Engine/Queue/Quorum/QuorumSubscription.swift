@@ -14,7 +14,7 @@ final class QuorumSubscription {
     let id: UInt64
     /// A channel, or one request of the control plane.
     let owner: Origin
-    /// Nil for `basic.get`.
+    /// The client's consumer; nil if the subscription is for `basic.get`.
     let consumer: Consumer?
     /// The sequence up to which all deliveries have been received from the leader.
     var received: UInt64 = 0

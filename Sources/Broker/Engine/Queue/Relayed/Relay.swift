@@ -150,7 +150,8 @@ final class Relay {
         guard !droppedDeliveries.isEmpty else { return }
         deliveries.removeAll { $0.channel === channel }
         for delivery in droppedDeliveries { node.store.release(delivery.entry.record) }
-        // The home needs more window to finish sending, even if the client is gone.
+        // The home may be waiting for permission to send more bytes. It needs that to finish sending, even if the
+        // client is gone.
         if !isOver, deliveries.isEmpty { resume() }
     }
 
@@ -175,7 +176,7 @@ final class Relay {
         noteSending()
     }
 
-    /// Makes the home wait until it knows this queue before it reads the frames that follow.
+    /// Makes the home apply the metadata that describes this queue before it reads the frames that follow.
     func requireMetadata(for queue: Queue) {
         if !queue.isForReplies { requireMetadata(upTo: queue.mirroring?.index ?? queue.id) }
     }
@@ -413,8 +414,8 @@ final class Relay {
     func resume() {
         let areDeliveriesLeft = deliver()
         if areDeliveriesLeft { return }
-        // Grant more window even if nothing was delivered: the deliveries may have been dropped with their channel, and
-        // the home is still waiting for the grant.
+        // Allow the home to send more bytes even if nothing was delivered. The deliveries may have been dropped with
+        // their channel, and the home is still waiting for that permission.
         guard isHeldUp else { return grantWindow() }
         // Handle the held-up frames later. They end consumers, and the caller may be iterating over the consumers.
         node.scheduleTask(

@@ -46,7 +46,8 @@ final class RelayChannel {
     /// element is 0 once its publish is confirmed.
     private var unconfirmed = Deque<UInt64>()
     private var firstUnconfirmed: UInt64 = 1
-    /// The watched queues that unconfirmed publishes went to, by the client's publish numbers.
+    /// For each unconfirmed publish, the ids of its target queues that the node's recorder watches. The keys are the
+    /// client's publish numbers.
     private var watched: [UInt64: [UInt64]] = [:]
     /// Consumers that the home has started and not ended, by the client's consumer tags.
     var consumers = NameTable<Consumer>()
@@ -98,7 +99,7 @@ final class RelayChannel {
         return numbers
     }
 
-    /// Remembers the watched queues that a publish went to, until it is confirmed.
+    /// Remembers which target queues of a publish the node's recorder watches, until the publish is confirmed.
     func watch(_ number: UInt64, to queues: [UInt64]) { watched[number] = queues }
 
     /// Removes and returns the watched queues that these publishes went to, once for each publish.

@@ -29,7 +29,7 @@ struct RelayOutbox: ~Copyable {
     private var contentBytes = 0
     private var idBytes = 0
     private var frameBytes = 0
-    /// Whether a chunk of a large body is being read back from disk.
+    /// Whether sending waits for a chunk of a large body to be read from disk.
     private var isFetching = false
 
     /// The estimated bytes that a message takes besides its body.
@@ -158,7 +158,7 @@ struct RelayOutbox: ~Copyable {
         staged += writer.bytes
     }
 
-    /// The missing part of a body has been read back.
+    /// Allows sending again, once the chunk that it waited for has been read from disk.
     mutating func fetched() { isFetching = false }
 
     /// Drops everything; returns how many messages were not sent completely.

@@ -4,7 +4,7 @@ internal import WarrenJournal
 /// A classic queue whose messages are on another node, its home. Everything goes over the relay of the client that uses
 /// the queue.
 final class RelayedQueue {
-    /// Owns this object.
+    /// The queue that owns this object.
     unowned let queue: Queue
     /// Unowned: the node outlives everything it owns.
     private unowned(unsafe) let node: Node

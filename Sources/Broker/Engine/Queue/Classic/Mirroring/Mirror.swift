@@ -15,7 +15,7 @@ final class Mirror {
         var nextChunk = 0
     }
 
-    /// The encoded sizes of a sequence and of a range of sequences.
+    /// The encoded sizes, in bytes, of one sequence number and of a range of sequence numbers.
     private static let sequenceBytes = 8
     private static let rangeBytes = 16
 

@@ -1,6 +1,7 @@
 /// The metadata changes that a leader requests: mirrors that are lost, in sync, to be added or to be removed.
 extension MirrorLeader {
-    /// The changes to request now.
+    /// Returns the changes to the queue's mirrors or leader that should be proposed to the metadata now. May also start
+    /// synchronising a mirror.
     func changesToRequest(at time: UInt64) -> [MirrorChange] {
         guard let mirroring else { return [] }
         if !sessions.contains(where: \.isBehind) { isSyncAsked = false }
@@ -49,7 +50,8 @@ extension MirrorLeader {
         return session.acknowledged >= joinsAt
     }
 
-    /// Whether the mirrors must be reviewed again even without an event.
+    /// Whether the mirrors must be checked again later even if no event occurs, because one may come up, time out or
+    /// need to be synchronised.
     var isUnsettled: Bool {
         sessions.contains { session in
             let mayComeUp = session.phase == .waiting

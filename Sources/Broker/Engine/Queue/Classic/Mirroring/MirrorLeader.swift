@@ -66,7 +66,7 @@ final class MirrorLeader {
     private var lastReleased: UInt64 = 0
     /// Messages that have left the queue since operations were last sent.
     private var ended: [UInt64] = []
-    /// The highest arrival that may have been delivered.
+    /// The highest arrival number of any message that may have been delivered.
     private var delivered: UInt64 = 0
     /// Whether `delivered` still has to be sent to the mirrors.
     var hasDelivered = false
@@ -196,7 +196,7 @@ final class MirrorLeader {
         if sync?.session === session { endSync() }
     }
 
-    /// The metadata has changed the queue's mirrors in the same epoch.
+    /// Opens and closes sessions after the metadata has changed the queue's mirrors but not its leader.
     func mirroringChanged() {
         guard let mirroring else { return }
         closeOutdatedSessions(mirroring)
@@ -244,7 +244,7 @@ final class MirrorLeader {
 
     // MARK: Operations
 
-    /// A message has been put into the queue.
+    /// Queues a newly enqueued message for sending to every mirror.
     func enqueued(_ entry: QueueEntry) {
         lastOperation += 1
         append(entry)
@@ -264,7 +264,7 @@ final class MirrorLeader {
             entry.record, sequence: entry.sequence, wallExpiry: node.store.wallExpiry(entry.expiry), flags: flags)
     }
 
-    /// A message has left the queue.
+    /// Records that a message has left the queue, so that the mirrors remove it too.
     @inline(never)
     func ended(_ entry: QueueEntry) {
         ended.append(entry.sequence)
@@ -293,7 +293,8 @@ final class MirrorLeader {
         noteSending()
     }
 
-    /// All ready messages have been purged.
+    /// Tells the mirrors that all ready messages have been purged. `countThrough` returns how many of them had an
+    /// arrival number up to the given one.
     func purged(_ ranges: [ClosedRange<UInt64>], countThrough: (UInt64) -> Int) {
         guard !ranges.isEmpty else { return }
         flushEnded()
@@ -360,7 +361,7 @@ final class MirrorLeader {
         mirrors.scheduleReview()
     }
 
-    /// Sends each mirror as many operations as its window allows.
+    /// Sends each mirror its queued operations, as far as the limit on its unacknowledged bytes allows.
     func send() {
         isSendScheduled = false
         if let sync, sync.hasReturned { continueSync() }
@@ -474,7 +475,7 @@ final class MirrorLeader {
                 // The message may have been removed meanwhile, and its journal record with it.
                 guard !queue.isDeleted, let entry = classic.entry(requestedEntry.sequence) else { continue }
                 if !entry.isCold || entry.location != requestedEntry.location {
-                    // The queue has read it back, or compaction has moved it.
+                    // Meanwhile the queue has loaded the message into memory itself, or compaction has moved it.
                     entriesToRetry.append(entry)
                 } else if let warmEntry = classic.warmed(entry, from: fetch, place) {
                     warmEntries.append(warmEntry)

@@ -26,7 +26,7 @@ final class MirrorSession {
         case waiting
         /// The mirror has been asked which messages it lacks.
         case comparing
-        /// The missing messages are being read back.
+        /// The messages that the mirror lacks are being read from the leader's disk.
         case fetching
         case streaming
     }
@@ -85,7 +85,7 @@ final class MirrorSession {
         waitingBytes += byteCount + Self.overheadBytes
     }
 
-    /// Puts the missing messages before everything else.
+    /// Queues the messages that the mirror lacks ahead of all other operations.
     func prepend(_ contents: [(content: Item.Content, byteCount: Int)], as operation: UInt64) {
         for (content, byteCount) in contents.reversed() {
             items.prepend(Item(operation: operation, content: content, byteCount: byteCount + Self.overheadBytes))
@@ -117,7 +117,7 @@ final class MirrorSession {
 
     /// Bytes that the mirror has not acknowledged.
     var backlog: Int { waitingBytes + inFlightBytes }
-    /// Whether an operation below the limit can be sent now.
+    /// Whether the next operation can be sent now. Its number must be below `limit`.
     func maySend(below limit: UInt64) -> Bool {
         guard phase == .streaming, let nextItem = items.first, nextItem.operation < limit, !isFetchingChunk else {
             return false
@@ -187,7 +187,8 @@ final class MirrorSession {
         return true
     }
 
-    /// The next chunk of a message's body. Returns nil if it is being read back, in which case `ready` is called later.
+    /// Returns the next chunk of a message's body, or nil if the chunk must first be read from disk. In that case
+    /// `ready` is called when the read completes.
     private func nextChunkBytes(
         of record: RecordPosition, _ shape: MessageRecord.Shape, in node: Node, ready: @escaping () -> Void
     ) -> UnsafeRawBufferPointer? {
@@ -208,7 +209,7 @@ final class MirrorSession {
         return true
     }
 
-    /// The missing chunk has been read back.
+    /// Allows sending again, once the chunk that it waited for has been read from disk.
     func chunkIsThere() { isFetchingChunk = false }
 
     /// The mirror has gone: nothing more is sent.

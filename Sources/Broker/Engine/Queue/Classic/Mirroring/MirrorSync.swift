@@ -41,7 +41,8 @@ final class MirrorSync {
 
     // MARK: Copying
 
-    /// Sends as many messages as the mirror's window allows. Returns whether the mirror has acknowledged all messages.
+    /// Sends messages until the mirror has `Limits.mirrorWindowBytes` unacknowledged bytes. Returns whether the mirror
+    /// has acknowledged all messages, which completes the synchronisation.
     func proceed() -> Bool {
         guard !isOver, !isReading else { return false }
         sendRequeued()
@@ -61,7 +62,8 @@ final class MirrorSync {
         return false
     }
 
-    /// Sends the next ready messages, until the mirror's window is full or some must be read back.
+    /// Sends the mirror the next ready messages. Stops early if the mirror has too many unacknowledged bytes, or if
+    /// some messages must first be read from disk.
     private func continueScanOfReady() {
         while !isReading, !hasSentReady, session.backlog < Limits.mirrorWindowBytes {
             let entries = classic.readyEntries(
@@ -76,7 +78,8 @@ final class MirrorSync {
         }
     }
 
-    /// Sends requeued messages, until the mirror's window is full or some must be read back.
+    /// Sends the mirror the messages that were requeued during the synchronisation. Stops early if the mirror has too
+    /// many unacknowledged bytes, or if some messages must first be read from disk.
     private func sendRequeued() {
         while !isReading, !requeuedEntries.isEmpty, session.backlog < Limits.mirrorWindowBytes {
             let part = Array(requeuedEntries.suffix(node.sliceLimit(Limits.mirrorCopiedPerSlice)))
@@ -85,7 +88,7 @@ final class MirrorSync {
         }
     }
 
-    /// Sends messages that are waiting in the queue. Sets `isReading` if some must be read back first.
+    /// Sends messages that are waiting in the queue. Sets `isReading` if some must first be read from disk.
     private func sendReady(_ entries: [QueueEntry]) {
         readAndSend(entries, isMissingAFailure: true, currentEntry: { [self] entry in classic.entry(entry.sequence) })
     }
@@ -127,14 +130,14 @@ final class MirrorSync {
             hasSentUnacked = true
             settledSequences = []
         }
-        // If nothing had to be read back, the completion handler above is not called.
+        // If nothing had to be read from disk, the completion handler above is not called, so finish this step here.
         if !isReading {
             hasSentUnacked = true
             leader.continueSync()
         }
     }
 
-    /// Sends messages; those that are not in memory are read back first.
+    /// Sends messages to the mirror. Those that are not in memory are read from disk first.
     ///
     /// - Parameters:
     ///   - isMissingAFailure: Whether a message that is missing at its location means a failure of the disk.
@@ -188,7 +191,8 @@ final class MirrorSync {
         return (movedEntries, foundAll)
     }
 
-    /// The entry of a message that was read back; nil if the journal does not have it at that location.
+    /// Returns the in-memory entry of a message that was read from disk; nil if the journal does not have the message
+    /// at that location.
     private func warmed(
         _ entry: QueueEntry, from fetch: JournalFetch, _ index: Int, isMissingAFailure: Bool
     ) -> QueueEntry? {
@@ -197,7 +201,8 @@ final class MirrorSync {
         return try? classic.entryIfFound(entry, in: fetch, index)
     }
 
-    /// Sends a message, unless it has been sent.
+    /// Sends the mirror a message from before it joined. Skips a message that is newer, is only on disk, or has been
+    /// sent already.
     func copy(_ entry: QueueEntry) {
         guard !isOver, entry.arrival <= session.predatesThrough, !entry.isCold,
             copiedSequences.insert(entry.sequence).inserted
@@ -210,7 +215,8 @@ final class MirrorSync {
     /// Whether requeued messages wait to be sent.
     var hasReturned: Bool { !requeuedEntries.isEmpty }
 
-    /// A message has been requeued.
+    /// Makes sure that the mirror gets a requeued message: at once if it is in memory, and otherwise through
+    /// `requeuedEntries`.
     func returned(_ entry: QueueEntry) {
         if !hasSentUnacked { settledSequences.insert(entry.sequence) }
         guard entry.isCold else { return copy(entry) }

@@ -230,7 +230,8 @@ final class Mirrors {
     /// Schedules a check, in the next tick, of whether any queue needs different mirrors or a new leader.
     func scheduleReview() { reviewAt = 0 }
 
-    /// When a tick is due even if nothing happens.
+    /// The time at which the node must run a tick to review the mirrors, even if no event occurs; nil if there is no
+    /// such time.
     var nextDeadline: UInt64? { member.isServing ? reviewAt : nil }
 
     func advance() {

@@ -23,7 +23,8 @@ extension Queue {
 
     // MARK: Leader and mirrors
 
-    /// The metadata has changed the queue's leader or mirrors.
+    /// Adopts a change of the queue's leader or mirrors from the metadata, and starts or stops leading or mirroring the
+    /// queue accordingly.
     func mirroringChanged(to new: QueueMirroring) {
         let old = mirroring
         guard old != new else { return }
@@ -106,7 +107,8 @@ extension Queue {
         }
     }
 
-    /// Ends this node's term as leader for its unacknowledged deliveries; see `isStale`.
+    /// Marks the unacknowledged deliveries as belonging to an earlier leader, so that settling them has no effect on
+    /// the queue; see `isStale`.
     private func markDeliveriesStale(in mirrors: Mirrors) {
         if unackedCount > 0 { mirrors.disownDeliveries() }
         relayedUnacked += unackedCount
@@ -194,7 +196,8 @@ extension Queue {
 }
 
 extension ClassicQueue {
-    /// See `MirrorLeader.end`.
+    /// Stops leading the queue's mirrors. `isDone` says whether the waiting confirms and commits succeed; see
+    /// `MirrorLeader.end`.
     fileprivate func endLeading(isDone: Bool) {
         mirrorLeader?.end(isDone: isDone)
         mirrorLeader = nil

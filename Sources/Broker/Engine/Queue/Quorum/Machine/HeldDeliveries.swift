@@ -5,9 +5,9 @@
 /// quick to skip a range that has already been settled.
 struct HeldDeliveries: ~Copyable {
     private struct Block {
-        /// The block's first sequence, divided by 32.
+        /// The block's number. Block `n` holds the sequences from `32 * n` to `32 * n + 31`.
         let number: UInt64
-        /// Nil once nothing in it is held.
+        /// The storage for the block's deliveries; nil once all of them have been removed.
         var entries: UnsafeMutablePointer<QuorumEntry>?
         var bits: UInt32 = 0
     }

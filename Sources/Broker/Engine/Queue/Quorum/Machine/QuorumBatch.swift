@@ -217,7 +217,8 @@ struct QuorumBatch {
         bytes.appendNumber(incarnation)
     }
 
-    /// Carries only the time, so that messages can expire; from the leader only.
+    /// Adds a command that only advances the queue's clock, so that messages can expire. Only the leader sends this
+    /// command.
     mutating func tick() { begin(.tick) }
 
     /// Sets new limits for the queue; from the leader only.

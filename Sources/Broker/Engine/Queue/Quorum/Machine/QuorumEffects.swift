@@ -18,11 +18,11 @@ struct QuorumEffects {
 
     struct Delivery: Hashable {
         let node: UInt32
-        /// How often the message came back; more than 0 is what AMQP calls redelivered.
+        /// How often the message has been requeued. If this is more than 0, the delivery is marked as redelivered.
         let deliveryCount: UInt32
         let incarnation: UInt64
         let consumer: UInt64
-        /// Counts from 1 in each consumer, without gaps.
+        /// The delivery's number. Each consumer's deliveries are numbered from 1, without gaps.
         let sequence: UInt64
         let message: Message
     }

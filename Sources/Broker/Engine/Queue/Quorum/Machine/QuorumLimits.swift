@@ -11,7 +11,8 @@ struct QuorumLimits: Hashable {
     var rejectsPublishes = false
     /// The time to live of messages, in milliseconds.
     var messageTTL: UInt64?
-    /// How often a message may come back (RabbitMQ, "Quorum Queues": poison message handling).
+    /// The maximum number of times that a message may be requeued before it is dropped (RabbitMQ, "Quorum Queues":
+    /// poison message handling).
     var deliveryLimit: UInt32?
     /// Whether messages that are dropped go to a dead-letter exchange.
     var deadLetters = false
@@ -46,7 +47,8 @@ extension QuorumLimits {
     ///     8   numbers          8 bytes each
     static let byteCount = 40
     private static let flagBits: UInt64 = 16
-    /// The first flag that this version does not know.
+    /// The lowest flag value that this version does not know. Encoded limits with this flag or a higher one are
+    /// rejected.
     private static let firstUnknownFlag: UInt16 = 1024
     private static var numbers: [(flag: UInt64, path: WritableKeyPath<QuorumLimits, UInt64?>)] {
         [(1, \.lengthNumber), (2, \.bytesNumber), (4, \.messageTTL), (8, \.deliveryNumber)]

@@ -160,7 +160,7 @@ extension QuorumMachine {
         _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, _ number: UInt64, of origin: QuorumOrigin,
         effects: inout QuorumEffects
     ) {
-        // The node has already received the answers below its floor.
+        // The node has reported that it received the answers to all commands numbered below `floor`.
         guard number >= origin.floor else { return }
         switch command.kind {
         case .attach, .get, .purge, .deleteIf, .prepare:

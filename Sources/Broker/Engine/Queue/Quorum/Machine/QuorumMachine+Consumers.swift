@@ -1,6 +1,6 @@
 /// Consumers: their deliveries and settlements, and how they subscribe and end.
 extension QuorumMachine {
-    /// Up to this many cancelled consumers are simply left in the rotation until their turn.
+    /// The maximum number of cancelled consumers that may stay in the rotation without causing a cleanup.
     private static var maxCancelledInRotation: Int { 64 }
 
     // MARK: Deliveries

@@ -45,7 +45,7 @@ struct QuorumMachine: ~Copyable {
     var unackedBytes = 0
     /// The total size of all messages in bytes, including unacknowledged ones and dead letters.
     var messageBytes = 0
-    /// Consumers that are not cancelled, and how many of them are exclusive.
+    /// The number of consumers that are not cancelled, and how many of them are exclusive.
     var consumerCount = 0
     var exclusiveCount = 0
     var totals = QuorumTotals()
@@ -121,7 +121,7 @@ struct QuorumMachine: ~Copyable {
         return ready.isEmpty ? nil : ready.first
     }
 
-    /// Dead letters that count as messages of the queue; see `QuorumLimits.keepsDeadLetters`.
+    /// The number of dead letters that count towards the queue's length; see `QuorumLimits.keepsDeadLetters`.
     var keptCount: Int { limits.keepsDeadLetters ? deadLetters.count : 0 }
 
     /// Whether the queue refuses one more message. With `needsRoom` a full queue refuses it even if it would normally
@@ -164,7 +164,8 @@ struct QuorumMachine: ~Copyable {
         batches.release(entry.batch)
     }
 
-    /// A message leaves the queue without an acknowledgement.
+    /// Removes a message that was not acknowledged. It becomes a dead letter if the queue has a dead-letter exchange,
+    /// and is freed otherwise.
     mutating func drop(_ entry: QuorumEntry, _ reason: QuorumDropReason) {
         totals.dropped &+= 1
         guard limits.deadLetters else { return release(entry) }

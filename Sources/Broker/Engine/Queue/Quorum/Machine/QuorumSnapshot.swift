@@ -25,7 +25,7 @@ enum QuorumSnapshot {
     static let originBytes = 44
     static let answerBytes = 25
     static let consumerBytes = 48
-    /// Restored messages are packed into batches of about this many bytes.
+    /// The approximate size, in bytes, of the batches that restored messages are packed into.
     static let pieceBytes = 65_536
 
     enum ConsumerFlags {
