@@ -114,7 +114,7 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
         driver.tick()
     }
 
-    /// Leaves the socket unread for a moment; see `ReadPacing`.
+    /// Stops reading from the socket for a moment, so that the next read brings several publishes at once.
     private func pauseReading(_ context: ChannelHandlerContext) {
         isPausing = true
         setReading(false, context)

@@ -17,7 +17,8 @@ extension APIRoute {
 }
 
 extension ManagementAPI {
-    /// Throws 401 with RabbitMQ's reason unless the user has what a route needs, or 404 for a vhost that is not there.
+    /// Checks that the user may use a route. Throws a 401 error with RabbitMQ's reason if not, or a 404 error if the
+    /// vhost does not exist.
     func authorize(_ account: Account, for need: APIRoute.Precondition, vhost: String?) async throws {
         switch need {
         case .administrator: if !account.has(.administrator) { throw APIFailure.refused("Not administrator user") }

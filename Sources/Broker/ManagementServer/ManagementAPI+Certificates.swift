@@ -64,7 +64,7 @@ extension ManagementAPI {
         return Date().timeIntervalSince1970 + Double(count) * days * secondsPerDay
     }
 
-    /// "2030-01-15 1:29:51" in UTC: RabbitMQ writes the hour without a leading zero.
+    /// Formats a time in UTC like "2030-01-15 1:29:51". As in RabbitMQ, the hour has no leading zero.
     private static func time(_ seconds: Int) -> String {
         Date(timeIntervalSince1970: Double(seconds)).formatted(
             .iso8601.dateTimeSeparator(.space).year().month().day()

@@ -37,7 +37,8 @@ extension ManagementAPI {
         }
     }
 
-    /// Takes one protocol, or several with commas between them as RabbitMQ 4 does.
+    /// Checks that the node listens for each protocol that the path names. As in RabbitMQ 4, several protocols may be
+    /// separated by commas.
     func checkProtocolListener(_ request: APIRequest) async throws -> APIReply {
         let names = try request.parameter("protocol").split(separator: ",", omittingEmptySubsequences: false)
         let requestedProtocols = names.map { Self.protocolNames[$0.lowercased()] ?? $0.lowercased() }
@@ -212,7 +213,7 @@ private struct Verdict {
         Verdict(fields: details.merging(["status": "failed", "reason": .string(reason)]) { $1 })
     }
 
-    /// Failed if one of the nodes has an alarm.
+    /// Returns a failed verdict if any of the nodes has an alarm, and a passing one otherwise.
     static func alarms(of nodes: [NodeInfo], _ reason: String) -> Verdict {
         var alarms: [JSONValue] = []
         for node in nodes {

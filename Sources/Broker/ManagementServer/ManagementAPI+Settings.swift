@@ -8,7 +8,7 @@ extension ManagementAPI {
             .contains { id.detail == nil || $0.id.detail == id.detail }
     }
 
-    /// Stores a setting; 201 if there was none of its kind and name.
+    /// Stores a setting. Replies with 201 if no setting of that kind and name existed before, and otherwise with 204.
     func set(_ setting: Setting) async throws -> APIReply {
         var id = setting.id
         id.detail = nil
@@ -17,7 +17,7 @@ extension ManagementAPI {
         return alreadyExists ? .done : .created
     }
 
-    /// Removes a setting; 404 if it is not there.
+    /// Removes a setting. Throws a 404 error if it does not exist.
     func clear(_ id: Setting.ID) async throws -> APIReply {
         guard try await has(id) else { throw APIFailure.notFound }
         try await endpoint.clear([id])

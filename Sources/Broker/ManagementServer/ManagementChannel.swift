@@ -93,7 +93,7 @@ struct ManagementChannel: HTTPChannelHandler {
     /// The C locale, so that dates do not depend on the user's locale. It is never changed, so all threads may read it.
     private nonisolated(unsafe) static let cLocale = newlocale(0, "C", nil)
 
-    /// "Sun, 06 Nov 1994 08:49:37 GMT" (RFC 9110 §5.6.7).
+    /// Formats a time for an HTTP header, like "Sun, 06 Nov 1994 08:49:37 GMT" (RFC 9110 §5.6.7).
     static func date(_ seconds: time_t) -> String {
         var seconds = seconds
         var utc = tm()

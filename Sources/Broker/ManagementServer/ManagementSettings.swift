@@ -20,7 +20,7 @@ package struct ManagementSettings: Sendable {
     package var tls: ServerTLS?
     /// Called when a connection is closed because its client does not speak HTTP, with its address and the reason.
     package var connectionClosed: @Sendable (_ address: String, _ reason: String) -> Void = { _, _ in }
-    /// Shared by all ports with these settings.
+    /// Remembers who injected the last fault, for all ports that share these settings.
     let lastInjector = LastInjector()
 
     /// Creates settings. By default only "localhost" and this machine's own name are accepted as host names.

@@ -2,7 +2,7 @@ internal import Synchronization
 
 /// Counts the memory of request bodies, for all listeners of a process, and limits it.
 package final class RequestBodies: Sendable {
-    /// The largest body of a request, bytes.
+    /// The maximum size of one request body, in bytes.
     package static let maxSize = 32 << 20
     /// The maximum number of bytes that all bodies may take together.
     static let limit = 2 * maxSize

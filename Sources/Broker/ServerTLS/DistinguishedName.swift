@@ -16,7 +16,8 @@ struct DistinguishedName {
     ///
     /// - Throws: `ASN1Error` if the bytes are not a certificate.
     static func names(ofCertificate bytes: [UInt8]) throws -> (issuer: DistinguishedName, subject: DistinguishedName) {
-        // BER, not DER: TLS accepts a certificate whose lengths have more bytes than they need.
+        // Parse as BER rather than the stricter DER, because TLS accepts a certificate whose lengths have more bytes
+        // than they need.
         let certificate = try BER.parse(bytes)
         // The version may be left out. Then come serial number, algorithm, issuer, validity, subject and key.
         let fields = try certificate.parts(least: 1)[0].parts(least: 6)

@@ -39,7 +39,7 @@ struct ClusterLink {
         outbound.removeAll(keepingCapacity: true)
     }
 
-    /// Drops the gathered frames: the link is gone.
+    /// Discards the unsent frames after the link has been lost.
     mutating func reset() { outbound.removeAll(keepingCapacity: true) }
 }
 

@@ -155,7 +155,7 @@ final class ClusterMember {
 
     func linkOpened(_ peer: UInt32) { monitor.linkOpened(peer, into: &peerOutput) }
 
-    /// The peer was shut down properly, and its links were closed.
+    /// Called when a peer has shut down gracefully and closed its links.
     func stopped(_ peer: UInt32) {
         if let home = upHomes.first(where: { $0.node == peer }) { mirrors.stopping(home) }
         linkReset(peer)
@@ -287,7 +287,7 @@ final class ClusterMember {
     }
 
     /// Announces the metadata index that this node's clients can see. The other nodes do not confirm a change to their
-    /// clients until this node has announced its index.
+    /// clients until this node has announced that it has applied the change.
     private func announceAppliedIndex() {
         guard isServing, announcedIndex != node.topology.index, !node.policyRollout.isRunning else { return }
         announcedIndex = node.topology.index

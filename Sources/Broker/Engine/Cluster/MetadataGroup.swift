@@ -107,7 +107,7 @@ final class MetadataGroup: ReplicatedMachine {
         applied = decodedSnapshot.applied
     }
 
-    /// Proposes that this node has started.
+    /// Proposes a `nodeStarted` entry. Once it is applied here, this node has caught up with the cluster.
     private func proposeStart() {
         propose(.nodeStarted(up: [], hasLostData: hasLostData), from: .node, purpose: "start")
         startProposalNumber = lastNumber
@@ -122,7 +122,8 @@ final class MetadataGroup: ReplicatedMachine {
 
     // MARK: Proposing
 
-    /// Proposes a change. For a new queue it also chooses the home, the mirrors or the members.
+    /// Proposes a change. For a new queue it also chooses the home node, and the nodes for its mirrors or quorum
+    /// members.
     func propose(_ proposal: Proposal, in member: ClusterMember) {
         var change = proposal.change
         if case .declareQueue(let host, let name, var settings) = change {
@@ -366,7 +367,7 @@ final class MetadataGroup: ReplicatedMachine {
         let snapshot = MetadataSnapshot(
             index: index, applied: applied, changes: node.wholeTopology, mirrorings: node.allMirrorings
         ).encoded()
-        // The metadata is written as a single slice, so the snapshot is complete after the first call.
+        // The metadata is written in one piece, so the snapshot is complete after the first call.
         return { bytes, _ in
             bytes = snapshot
             return true

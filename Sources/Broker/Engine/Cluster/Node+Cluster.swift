@@ -18,20 +18,21 @@ extension Node {
         cluster?.receive(bytes, from: peer)
     }
 
-    /// The link to another node was opened. Call `tick` afterwards.
+    /// Tells the node that its link to `peer` was opened. Call `tick` afterwards.
     package func linkOpened(_ peer: UInt32, now: Instant) {
         advance(to: now)
         cluster?.linkOpened(peer)
     }
 
-    /// The link to another node was lost or replaced, and bytes on their way may be lost. Call `tick` afterwards.
+    /// Tells the node that its link to `peer` was lost or replaced, so bytes in transit may be lost. Call `tick`
+    /// afterwards.
     package func linkReset(_ peer: UInt32, now: Instant) {
         advance(to: now)
         cluster?.linkReset(peer)
     }
 
-    /// Another node was shut down properly and has closed its links: it will be back with all its data. Call `tick`
-    /// afterwards.
+    /// Tells the node that `peer` has shut down gracefully and closed its links. The peer will be back with all its
+    /// data. Call `tick` afterwards.
     package func peerStopped(_ peer: UInt32, now: Instant) {
         advance(to: now)
         cluster?.stopped(peer)

@@ -2,8 +2,8 @@ internal import WarrenAMQP
 internal import WarrenBasics
 internal import WarrenJournal
 
-/// Progress of a long body that is sent in several ticks. Until it is sent the channel sends nothing else: no other
-/// frame may come between those of a content (AMQP 0-9-1 §4.2.6).
+/// How much has been sent of a large message body that takes several ticks. The channel sends nothing else meanwhile,
+/// because no other frame may come between the frames of a message (AMQP 0-9-1 §4.2.6).
 struct BodyCursor {
     /// The message's record. It is retained, so that an early acknowledgement does not free the record.
     let record: RecordPosition
@@ -15,9 +15,11 @@ struct BodyCursor {
 
 /// Sends messages to the client with `basic.deliver`, `basic.get-ok` and `basic.return`.
 extension Channel {
-    /// The bytes of a frame around its payload: type 1, channel 2, size 4 and frame end 1.
+    /// The number of bytes that a frame adds to its payload: 1 for the type, 2 for the channel, 4 for the size and 1
+    /// for the end marker.
     private static var framingBytes: Int { 8 }
-    /// The fixed-size fields of `basic.deliver`: method id 4, delivery tag 8 and redelivered flag 1.
+    /// The size in bytes of the fixed fields of `basic.deliver`: 4 for the method id, 8 for the delivery tag and 1 for
+    /// the redelivered flag.
     private static var deliverFixedBytes: Int { 13 }
 
     /// Delivers a message that was just taken from the consumer's queue.

@@ -141,7 +141,8 @@ extension Channel {
         }
         if transaction == nil {
             transaction = Transaction()
-            // The channel's counterparts on other nodes must commit too, because `tx.commit-ok` waits for them.
+            // Put this channel's existing relay channels to other nodes into transaction mode too, because
+            // `tx.commit-ok` waits for their commits.
             for relay in connection.sortedRelays where relay.existingChannel(for: reference) != nil {
                 _ = relay.channel(for: self)
             }
@@ -225,8 +226,8 @@ extension Channel {
                 return
             }
             if isAfterPublish, consumer.isInRotation, consumer.queue.classic?.isScheduled == true {
-                // The message just published on this channel may be due to this consumer, so let the queue deliver it
-                // before cancelling.
+                // The message just published on this channel may be waiting for delivery to this consumer, so let the
+                // queue deliver it before cancelling.
                 return ask(.cancel(queue: consumer.queue.name), for: .basicCancel(cancel), noWait: cancel.noWait)
             }
             stop(consumer)

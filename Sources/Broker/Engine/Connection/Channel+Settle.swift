@@ -9,7 +9,8 @@ enum Settlement {
     case discard
 }
 
-/// `basic.ack`, `basic.nack`, `basic.reject` (AMQP 0-9-1 §1.8.3.13–14; RabbitMQ, "Negative Acknowledgements").
+/// Handles `basic.ack`, `basic.nack` and `basic.reject` (AMQP 0-9-1 §1.8.3.13–14; RabbitMQ, "Negative
+/// Acknowledgements").
 extension Channel {
     /// Settles one delivery, or with `multiple` all up to `tag`, where 0 means all. In a transaction the settlement
     /// waits for the commit.
@@ -32,7 +33,8 @@ extension Channel {
         case none, answered, silent
     }
 
-    /// Settles all deliveries up to the tag `limit`. A client may hold millions, so the work is split into slices.
+    /// Settles all deliveries up to the tag `limit`. A client may hold millions, so each call settles a limited number
+    /// and schedules the rest for a later tick.
     func settleAll(upTo limit: UInt64, _ settlement: Settlement, recovering: Recovery = .none) {
         waiting = nil
         for _ in 0..<node.sliceLimit(Limits.sliceEntries) {
@@ -48,13 +50,13 @@ extension Channel {
             }
         }
         waiting = .settling(upTo: limit, settlement, recovering)
-        // Remember the decision, so that the remaining deliveries are still settled if the channel ends before the next
-        // slice.
+        // Remember the decision, so that the remaining deliveries are still settled if the channel ends before the work
+        // continues.
         if transaction == nil, recovering == .none { unacked.decided = (limit, settlement) }
         node.scheduleTask(.settle(reference))
     }
 
-    /// The next slice of `settleAll`.
+    /// Continues the work that `settleAll` could not finish in an earlier tick.
     func continueSettling() {
         guard case .settling(let limit, let settlement, let recovering)? = waiting else { return }
         unacked.decided = nil

@@ -22,7 +22,7 @@ final class Channel {
     /// Bind methods that have been applied and whose replies wait for the disk. The client may send more binds
     /// meanwhile.
     @exclusivity(unchecked) private var unansweredBinds = Deque<Method>()
-    /// Answers that came while a long body was going out.
+    /// Answers from the node that arrived while a large message body was being sent. They are handled afterwards.
     private var heldAnswers = Deque<NodeAnswer>()
     /// Incoming frames that are held back while the channel is suspended. The first `handledBytes` bytes have been
     /// handled.
@@ -92,7 +92,7 @@ final class Channel {
         case ending(TransactionEnd)
     }
 
-    /// Answers to methods that take several ticks.
+    /// The replies to methods whose work may take several ticks, so that the reply is sent later.
     enum LateReply {
         case recoverOK, commitOK, rollbackOK
     }
@@ -121,8 +121,8 @@ final class Channel {
         sending == nil && phase == .open && connection.hasRoom && !connection.isCloseAsked
     }
 
-    /// Like `canTakeDelivery`, but also requires the outbound buffer to hold less than `bytes`. It is for queues that
-    /// deliver before this node's classic queues and must leave room for them.
+    /// Whether a delivery may be written now and the outbound buffer holds fewer than `bytes` bytes. Queues that
+    /// deliver earlier in a tick than this node's classic queues use this, so that they leave room for those.
     func canTakeDelivery(below bytes: Int) -> Bool { connection.outbound.count < bytes && canTakeDelivery }
 
     /// Whether the channel has stopped sending, because its last content was cut off when the client asked to close.
@@ -140,7 +140,8 @@ final class Channel {
     /// Whether a request of this channel has not been answered yet.
     var isAwaitingAnswer: Bool { waiting != nil || !unansweredBinds.isEmpty }
 
-    /// Cuts off a long body and handles the frames that were held back, because the client has asked to close.
+    /// Prepares for a close that the client has requested: abandons any large body that is being sent, and handles the
+    /// incoming frames that were held back.
     func finishBeforeClose() {
         if let sending {
             // The content stays unfinished: no other frame may follow it on this channel (AMQP 0-9-1 §4.2.6).
@@ -238,7 +239,8 @@ final class Channel {
         connection.finishCloseIfIdle()
     }
 
-    /// Frees the held-back frames that have been handled, if they are all of them or take a lot of memory.
+    /// Frees the held-back frames that have been handled, once no unhandled frame is left or the handled ones take a
+    /// lot of memory.
     private func freeHandledFrames() {
         if handledBytes == heldFrames.count {
             heldFrames.reset()

@@ -30,9 +30,10 @@ package final class Connection {
     var user = ""
     /// The SASL mechanism that the client authenticated with.
     var mechanism = ""
-    /// The cached value of `rights`.
+    /// The user's permissions, which `rights` caches here until the broker's settings change.
     @exclusivity(unchecked) var knownRights: Rights?
-    /// The numbers that this connection currently contributes to `Node.clientCounts`.
+    /// How many connections and channels this connection has added to `Node.clientCounts`, which enforces the limits of
+    /// users and vhosts.
     var counted = (connections: 0, channels: 0)
     /// The error for a refused login, and when to send it.
     var refusal: (exception: ProtocolException, time: Instant)?
@@ -78,7 +79,7 @@ package final class Connection {
     /// consumers are removed from it.
     private var stalledConsumers: [Consumer] = []
     private var stalledLimit = Limits.stalledConsumers
-    /// Relays to other nodes whose queues the client uses, by node.
+    /// The relays through which this client uses queues on other nodes, keyed by node number.
     var relays: [UInt32: Relay] = [:]
     /// Relays with deliveries that wait for room, in the order in which they had to wait.
     private var stalledRelays: [Relay] = []
@@ -87,7 +88,7 @@ package final class Connection {
     /// Whether a relay's client has disconnected and all its settlements have been read, so that its deliveries can be
     /// requeued.
     var isClientGone = false
-    /// Channels with a body half sent.
+    /// The channels that have sent only part of a large message body so far.
     var sendingBodies: [Channel] = []
     /// Channels with confirms to send at the end of the tick.
     var confirming: [Channel] = []
@@ -211,8 +212,9 @@ package final class Connection {
 
     // MARK: Bytes out
 
-    /// Passes the unsent bytes to `take`, and discards them if it returns true. The buffer is valid only during the
-    /// call.
+    /// Calls `take` with the bytes that are waiting to be sent to the client. If `take` returns true, it has accepted
+    /// all of them, and the connection removes them from its buffer. If it returns false, they stay for the next call.
+    /// `take` must copy what it needs, because the pointer is valid only while `take` runs.
     package func withOutbound(_ take: (UnsafeRawBufferPointer) -> Bool) {
         guard outbound.count > 0 else { return }
         let count = outbound.count
@@ -240,7 +242,8 @@ package final class Connection {
         node.noteDirty(self)
     }
 
-    /// Whether another delivery fits into this tick's share of the outbound buffer.
+    /// Whether another delivery may be written now: the connection is open, its transport is not full, and the outbound
+    /// buffer is below the limit for one tick.
     @inline(__always)
     var hasRoom: Bool { outbound.count < Limits.outboundBytesPerTick && !isTransportFull && phase == .open }
 
@@ -331,7 +334,8 @@ package final class Connection {
         closesLeft = Limits.repeatedCloses
     }
 
-    /// Ends the connection after its transport has closed. Unacknowledged deliveries go back to their queues in slices.
+    /// Ends the connection after its transport has closed. Unacknowledged deliveries go back to their queues over one
+    /// or more ticks.
     package func transportClosed() {
         close()
         node.remove(self)
@@ -375,7 +379,8 @@ package final class Connection {
     /// Channels in the order of their numbers.
     var sortedChannels: [Channel] { channels.values.sorted { $0.number < $1.number } }
 
-    /// The sum of `Channel.unfinished` over all channels, and the largest message among them.
+    /// The memory that all channels hold for work that only the client can finish, such as partly received messages and
+    /// open transactions, and the size of the largest such message.
     var unfinished: (bytes: Int, largestMessage: Int) {
         var total = (bytes: 0, largestMessage: 0)
         // order-free: a sum and a maximum are the same in any order.
@@ -403,8 +408,9 @@ package final class Connection {
 
 /// Moves a connection's bytes, for example over a socket. The node calls it at the end of a tick.
 package protocol Transport: AnyObject {
-    /// Sends the bytes of `withOutbound`, closes if `isFinished` (but see `awaitsHangUp`), and reads only if
-    /// `wantsReading`.
+    /// Brings the transport up to date with the connection. The transport must send the bytes that `withOutbound`
+    /// offers, and may read only while `wantsReading` is true. Once `isFinished` is true it must close, unless
+    /// `awaitsHangUp` asks it to wait for the client to close first.
     func update(_ connection: Connection)
 
     /// Bytes that the transport has taken from the connection and not sent yet, because the client is not reading.

@@ -19,14 +19,14 @@ struct ReplyAddress: Equatable {
         id = Self.idBits | UInt64(node.randomNumber(below: 1 << Self.randomBitCount))
     }
 
-    /// Nil if the id is not that of a reply queue.
+    /// Creates an address from its parts. Returns nil if `id` is not the id of a reply queue.
     init?(node: UInt32, id: UInt64) {
         guard id >> Self.randomBitCount == Self.idBits >> Self.randomBitCount else { return nil }
         self.node = node
         self.id = id
     }
 
-    /// Nil if the name is not a reply address.
+    /// Parses an address from its text form. Returns nil if `name` is not a reply address.
     init?(_ name: String) {
         guard name.hasPrefix(Self.prefix) else { return nil }
         let parts = name.dropFirst(Self.prefix.count).split(separator: ".")

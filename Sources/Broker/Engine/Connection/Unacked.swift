@@ -29,9 +29,10 @@ struct Unacked: ~Copyable {
         let number: UInt64
         /// Nil once every delivery in it is settled.
         var slots: UnsafeMutablePointer<UnackedDelivery>?
-        /// Deliveries in it that are not settled.
+        /// The number of deliveries in the block that are not settled.
         var live = 0
-        /// A bit for each slot whose delivery is not settled. A slot has bit `slot & 63` of word `slot >> 6`.
+        /// A 128-bit map with a bit set for each slot whose delivery is not settled. Slots 0 to 63 are in the first
+        /// word, and slots 64 to 127 in the second.
         var bits: SIMD2<UInt64> = .zero
     }
 
@@ -47,7 +48,7 @@ struct Unacked: ~Copyable {
     private var freedCount = 0
     /// The storage of a freed block, kept for the next new block.
     private var spare: UnsafeMutablePointer<UnackedDelivery>?
-    /// No delivery up to this tag is held, so the search for the next held one begins after it.
+    /// No delivery with this tag or a lower one is in the `held` state, so `firstHeld` searches only after it.
     private var heldAfter: UInt64 = 0
     /// The number of deliveries that are held, or pending in a transaction.
     private(set) var count = 0
@@ -90,7 +91,8 @@ struct Unacked: ~Copyable {
         return delivery
     }
 
-    /// Moves the held delivery with `tag` into a transaction; nil when there is none.
+    /// Marks the delivery with `tag` as settled in an uncommitted transaction, and returns it. Returns nil if there is
+    /// no such delivery or the client has already settled it.
     mutating func suspend(_ tag: UInt64) -> UnackedDelivery? {
         guard let (block, slot) = place(of: tag), let slots = blocks[block].slots, slots[slot].state == .held else {
             return nil
@@ -162,7 +164,7 @@ struct Unacked: ~Copyable {
         return delivery
     }
 
-    /// The lowest tag that is held, if it is at most `limit`.
+    /// Returns the lowest tag that the client has not settled, or nil if there is none up to `limit`.
     mutating func firstHeld(upTo limit: UInt64) -> UInt64? {
         guard count > 0, limit > heldAfter else { return nil }
         var block = max(first, lowerBound((heldAfter + 1) >> Self.shift))
@@ -195,7 +197,7 @@ struct Unacked: ~Copyable {
         return blocks[block].slots?[slot]
     }
 
-    /// Whether `tag` names a delivery that is held.
+    /// Whether `tag` belongs to a delivery that the client has not settled, not even in a transaction.
     func contains(_ tag: UInt64) -> Bool {
         guard let (block, slot) = place(of: tag) else { return false }
         return blocks[block].slots?[slot].state == .held

@@ -42,8 +42,8 @@ final class WaitingReplies {
 
     func forget(_ queue: Queue) { behindSince[queue.id] = nil }
 
-    /// Drops a slice of replies, and returns whether the rest fit. It frees an extra eighth of the limit, so that
-    /// recounts stay rare.
+    /// Drops a limited number of replies, and returns whether enough have been dropped. The target is an eighth below
+    /// the limit, so that the replies need not be counted again soon.
     private func dropExcessReplies() -> Bool {
         let replyQueues = queues.compactMap(\.classic)
         var budget = Limits.sliceEntries

@@ -1,8 +1,8 @@
 internal import WarrenManagementModel
 
-/// Changes and requests of the control plane, carried out in their order, a slice at a time. The steps of a slice begin
-/// in one tick, so that they share a write to the disk. The next slice waits for their answers, and the first failure
-/// ends the sequence.
+/// Carries out a list of management changes and requests in order, in batches called slices. All steps of a slice begin
+/// in the same tick, so that they share one write to the disk. The next slice waits for their answers, and the first
+/// failure ends the sequence.
 final class ChangeSequence {
     enum Step {
         case change(TopologyChange)

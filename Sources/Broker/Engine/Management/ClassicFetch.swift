@@ -2,10 +2,10 @@ internal import WarrenAMQP
 internal import WarrenJournal
 internal import WarrenManagementModel
 
-/// Reads messages from the head of a classic queue for the management API, one slice per tick.
+/// Reads messages from the head of a classic queue for the management API, a limited amount per tick.
 final class ClassicFetch {
-    /// The bytes that each message uses of a slice's budget in addition to its body, so that a run of empty messages
-    /// also exhausts the budget.
+    /// The bytes that each message counts for in addition to its body, so that even empty messages use up a tick's
+    /// budget.
     private static let messageOverheadBytes = 256
 
     private let queue: Queue
@@ -42,7 +42,7 @@ final class ClassicFetch {
         }
     }
 
-    /// Reads the first slice now, and any others in later ticks.
+    /// Reads the first batch of messages now, and any others in later ticks.
     private func fetchAll(in node: Node, _ completed: @escaping (Result<[FetchedMessage], ProtocolException>) -> Void) {
         if fetchSome(in: node) { return completed(.success(messages)) }
         node.scheduleTask(
@@ -53,7 +53,7 @@ final class ClassicFetch {
             })
     }
 
-    /// Reads one slice; returns whether all messages have been read and settled.
+    /// Reads as many messages as one tick allows, and returns whether all messages have been read and settled.
     func fetchSome(in node: Node) -> Bool {
         var sliceBytesLeft = Limits.outboundBytesPerTick
         // Stop early after a disk failure or during shutdown, because pending reads would never complete. Also stop if
@@ -62,8 +62,8 @@ final class ClassicFetch {
         while !mustStop, messages.count < count, fetchedBytes < Limits.fetchedBodyBytes {
             guard let entry = classic.popFirst() else {
                 // If messages are ready, try again in the next tick: the next one is still being read from the journal,
-                // or expired messages used up the slice. But do not wait for a new mirror to synchronise, because that
-                // may itself be waiting for the messages held here.
+                // or expired messages used up this tick's budget. But do not wait for a new mirror to synchronise,
+                // because that may itself be waiting for the messages held here.
                 if classic.readyCount > 0, !classic.isHeldBack { return false }
                 break
             }
@@ -108,7 +108,7 @@ final class ClassicFetch {
 }
 
 extension Node {
-    /// Whether the first `limit` bytes of a body are in memory; starts to read back missing chunks.
+    /// Whether the first `limit` bytes of a body are in memory; if not, this starts reading a missing chunk from disk.
     fileprivate func hasBody(_ entry: QueueEntry, upTo limit: Int?) -> Bool {
         let shape = store.shape(of: entry.record)
         guard shape.isChunked else { return true }

@@ -86,7 +86,7 @@ struct DefinitionsImport {
         }
     }
 
-    /// The steps in the order that risks least if the import is cut short. A policy comes after the exchanges that it
+    /// The steps, ordered to do the least harm if the import is cut short. A policy comes after the exchanges that it
     /// may send messages to, and after the policies that override it. Operator policies only lower limits, so they come
     /// after ordinary policies.
     var stages: [[Step]] {
@@ -97,8 +97,8 @@ struct DefinitionsImport {
             default: one.policy.rank < other.policy.rank
             }
         }
-        // Each policy is a stage of its own: after an election a cluster may apply the changes of one slice in any
-        // order.
+        // Each policy is a stage of its own: after an election a cluster may apply changes that were proposed together
+        // in any order.
         func stages(_ phase: Phase) -> [[Step]] {
             sortedPolicies.filter { $0.phase == phase }.map { [.change($0.change)] }
         }

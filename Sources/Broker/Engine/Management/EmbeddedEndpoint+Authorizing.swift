@@ -30,7 +30,7 @@ extension EmbeddedEndpoint: Authorizing {
         let index: UInt64
     }
 
-    /// The same endpoint for one user; see `Authorizing`.
+    /// Returns a copy of this endpoint that is restricted to what `account` may see and do.
     package func acting(as account: Account) -> EmbeddedEndpoint {
         var endpoint = self
         endpoint.account = account

@@ -131,7 +131,8 @@ extension EmbeddedEndpoint {
 
     // MARK: Sums
 
-    /// The overview of one node with all listeners, plus the counts of the other nodes among `parts`.
+    /// Returns `base`, one node's overview, with the counts of the other nodes in `parts` added and with the listeners
+    /// of all nodes.
     func combined(_ base: Overview, _ parts: [Overview]) -> Overview {
         var total = base
         for part in parts where part.node != base.node {

@@ -68,7 +68,8 @@ extension EmbeddedEndpoint {
         return bindings
     }
 
-    /// Adds definitions; see `Configuring`. The user's permissions are not checked for the imported objects.
+    /// Imports definitions into the broker, or into `vhost` if it is given. The user's permissions are not checked for
+    /// the imported objects.
     /// - Throws: `notFound` if there is no such vhost; `refused` if a definition is invalid.
     package func add(_ definitions: BrokerDefinitions, vhost: String?) async throws(EndpointError) {
         let copy = try await settingsCopy()

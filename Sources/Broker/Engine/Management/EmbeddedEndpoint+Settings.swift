@@ -3,7 +3,7 @@ package import WarrenManagementModel
 
 /// Users, permissions, limits, parameters and operator policies.
 extension EmbeddedEndpoint: Configuring {
-    /// The settings of some kinds; see `Configuring`.
+    /// Returns the settings of the given kinds that the user may see, optionally for one vhost or name only.
     /// - Throws: `notFound` if there is no such vhost; `unreachable` if the node has stopped.
     package func settings(
         _ kinds: [Setting.Kind], vhost: String?, name: String?
@@ -23,7 +23,7 @@ extension EmbeddedEndpoint: Configuring {
         try await settings([.operatorPolicy], vhost: vhost, name: nil).operatorPolicies
     }
 
-    /// Stores settings; see `Configuring`. Refuses to change a user that is defined in the startup configuration.
+    /// Validates and stores settings. Refuses to change a user that is defined in the startup configuration.
     /// - Throws: `refused` if a setting is invalid, or belongs to the configuration; `unreachable` if the node has
     ///   stopped.
     package func set(_ settings: [Setting]) async throws(EndpointError) {
@@ -32,8 +32,8 @@ extension EmbeddedEndpoint: Configuring {
         try await change(try Self.checked(settings, copy).map(TopologyChange.setSetting), about: "the settings")
     }
 
-    /// Removes settings; see `Configuring`. Refuses to remove a user that is defined in the startup configuration, or
-    /// that user's permission, because the configuration would still provide them.
+    /// Removes settings. Refuses to remove a user that is defined in the startup configuration, or that user's
+    /// permission, because the configuration would still provide them.
     /// - Throws: `refused` if a setting belongs to the configuration; `unreachable` if the node has stopped.
     package func clear(_ ids: [Setting.ID]) async throws(EndpointError) {
         let copy = try await settingsCopy()
@@ -71,7 +71,7 @@ extension EmbeddedEndpoint: Configuring {
         )
     }
 
-    /// Applies changes in their order, a slice at a time. Throws the first failure.
+    /// Applies changes in their order, in batches. Throws the first failure.
     func change(_ changes: [TopologyChange], about resource: String) async throws(EndpointError) {
         _ = try await outcome(about: resource) { node, completed in
             ChangeSequence.run([changes.map { .change($0) }], by: account?.user.name, in: node, completed: completed)

@@ -3,9 +3,10 @@ package import WarrenManagementModel
 
 /// The management endpoint of a node in this process: the same calls as for a remote broker, without a socket.
 ///
-/// A listing is collected on the node's loop in slices; sorting and paging happen here. In a cluster the endpoint asks
-/// all nodes in parallel for their part, and sends a change to the node that can carry it out. A node whose metadata
-/// has not caught up since its start is treated as stopped, except by `nodes`, `condition` and `figures`.
+/// A listing is collected on the node's loop over several ticks; sorting and paging happen here. In a cluster the
+/// endpoint asks all nodes in parallel for their part, and sends a change to the node that can carry it out. A node
+/// whose metadata has not caught up since its start is treated as stopped, except by `nodes`, `condition` and
+/// `figures`.
 package struct EmbeddedEndpoint: Inspecting, Administering {
     let loop: any NodeLoop
     /// The node's cluster; nil for a single node.

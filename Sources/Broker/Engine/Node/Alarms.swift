@@ -9,7 +9,7 @@ struct Alarms {
     private(set) var memoryWindow: UInt64 = 0
     /// Bytes that each connection may publish in this window.
     private(set) var publishAllowance = Int.max
-    /// Bytes outside the message store at the last measurement.
+    /// The memory used outside the message store at the last measurement, in bytes.
     private(set) var otherMemory = 0
     private(set) var queueScan = QueueMemoryScan()
     /// Connections from which the node has stopped reading. A connection appears once for each channel that had to
@@ -63,7 +63,7 @@ struct Alarms {
         if quietChecks < Self.quietChecksUntilIdle || limitsPublishers { queueScan.begin(queues) }
     }
 
-    /// Scans the next slice of queues; returns whether the scan has ended.
+    /// Measures the next batch of queues, and returns whether the scan has ended.
     mutating func continueScan(_ queues: borrowing SlotList<Queue>) -> Bool { queueScan.proceed(queues) }
 
     mutating func measure(bytesOutsideQueues: Int) { otherMemory = queueScan.sums.residentBytes + bytesOutsideQueues }

@@ -16,7 +16,7 @@ enum Limits {
     static let shortStringBytes = 255
     /// Largest message (RabbitMQ's `max_message_size` in 3.x).
     static let messageBytes: UInt64 = 134_217_728
-    /// Bodies above this are kept and sent in chunks of this size.
+    /// The size of the chunks in which a large message body is stored and sent. Smaller bodies stay in one piece.
     static let chunkBytes = 262_144
     /// The most bytes sent to one connection per tick, so that other connections get their turn. This must exceed
     /// `quorumBytesPerTick` plus one frame, or one large message would use up the space that is left for classic
@@ -29,7 +29,8 @@ enum Limits {
     static let quorumBytesPerTick = 212_992
     /// The capacity of the outbound buffer that an idle connection keeps allocated.
     static let idleOutboundBytes = 65_536
-    /// Bytes of frames that a connection holds back for channels that wait for an answer; above this, it stops reading.
+    /// The most bytes of incoming frames that a connection buffers for channels that wait for an answer. At this limit
+    /// it stops reading from its client.
     static let heldBackBytes = 1_048_576
     /// A connection reads again when the frames that it holds back have fallen below this.
     static let heldBackResumeBytes = heldBackBytes / 2
@@ -39,11 +40,12 @@ enum Limits {
     static let deliveriesPerTurn = 1024
     /// The most messages that all queues together deliver in one tick.
     static let deliveriesPerTick = 4096
-    /// For every this many waiting tasks, a tick may run one more of them.
+    /// The number of waiting tasks that entitles a tick to run one extra task. With 32 tasks waiting, a tick runs up to
+    /// three.
     static let waitingTasksPerExtraTask = 16
-    /// Entries released, requeued or listed in one slice of a long task.
+    /// The most queue entries that a long task releases, requeues or lists in one step.
     static let sliceEntries = 2048
-    /// Messages dead-lettered in one tick, and their approximate bytes.
+    /// The most messages, and roughly the most bytes, that are dead-lettered in one tick.
     static let deadLettersPerTick = 128
     static let deadLetterBytesPerTick = 1_048_576
     /// The pause before dead-lettering is retried when the target queue is full.
@@ -53,7 +55,7 @@ enum Limits {
     /// The maximum total size of the keys in a message's `BCC`. The keys must fit into one frame of a relay, together
     /// with up to `relayQueues` queue ids.
     static let blindCopyBytes = 32_768
-    /// Direct replies that wait for their clients may together take this fraction (1/8) of the memory limit.
+    /// The memory limit is divided by this number to get the most memory that undelivered direct replies may use.
     static let repliesPart = 8
     /// How many repeated `connection.close` frames from one client are still answered after the first.
     static let repeatedCloses = 4096
@@ -70,13 +72,14 @@ enum Limits {
     static let refusedDeadLetters = 65_536
     /// How long journal records that no client waits for are collected before they are written.
     static let flushMilliseconds: UInt64 = 10
-    /// A journal of fewer segments is not compacted.
+    /// The minimum size, in segments, that the journal must exceed before it is compacted, except during a disk alarm.
     static let minJournalSegments = 4
     /// The journal is compacted when it is this many times as large as the data it must keep.
     static let journalFactor = 3
-    /// During a disk alarm, the journal may exceed the data that it must keep by only this fraction (1/4).
+    /// During a disk alarm, the size of the needed messages is divided by this number to get the amount of obsolete
+    /// data that the journal may hold before it is compacted.
     static let shortDiskPart = 4
-    /// Records checked, and bytes written, in one slice of compaction.
+    /// The most records that compaction checks, and roughly the most bytes that it writes, in one step.
     static let rewrittenPerSlice = 512
     static let rewrittenBytesPerSlice = 262_144
     /// How many times compaction tries one segment. A message that moves during one attempt is found by the next.
@@ -85,45 +88,46 @@ enum Limits {
     static let journalPendingBytes = 33_554_432
     /// When more than this many bytes wait to be written to disk, compaction pauses.
     static let rewritingPendingBytes = 8_388_608
-    /// While the disk is busy, the bytes of one snapshot that may wait for it.
+    /// The most bytes of one snapshot that may wait to be written while the disk is busy.
     static let busySnapshotPendingBytes = rewritingPendingBytes / 8
-    /// When messages take more than this fraction (1/8) of the memory limit, those that are on disk are evicted from
-    /// memory.
+    /// The memory limit is divided by this number to get the default eviction threshold. While messages use more memory
+    /// than that, those that are also on disk are evicted from memory.
     static let warmPart = 8
-    /// When more than this fraction (1/16) of the memory limit is wasted in gaps between messages, the messages are
-    /// packed together.
+    /// The memory limit is divided by this number to get the default amount of memory that may be wasted in gaps
+    /// between messages before they are packed together.
     static let idlePart = 16
-    /// Bytes and messages at the head of each queue that always stay in memory.
+    /// The most bytes, and the most messages, at the head of each queue that eviction leaves in memory.
     static let keptWarmBytes = 1_048_576
     static let keptWarm = 1024
-    /// A transient message in more queues than this is not written to disk to free memory.
+    /// The most queues that may share a transient message if it is to be written to disk to free memory.
     static let spilledCopies: UInt32 = 4
-    /// Messages moved out of memory in one tick, and queues visited for it.
+    /// The most messages that are evicted from memory in one tick, and the most queues that are visited to find them.
     static let evictedPerTick = 1024
     static let evictingQueuesPerTick = 64
-    /// Messages read back from the journal in one run: the first run, the longest run, and a run's approximate bytes.
+    /// Limits for reading evicted messages from disk in batches: the number of messages in the first batch, the most
+    /// messages in any batch, and roughly the most bytes in a batch.
     static let fetchedFirst = 16
     static let fetchedMost = 1024
     static let fetchedBytes = 1_048_576
-    /// Approximate bytes of a message without its body.
+    /// The estimated size of a stored message, not counting its body.
     static let fetchedOverhead = 160
-    /// Unacknowledged deliveries, and channels, visited in one slice.
+    /// The most unacknowledged deliveries per channel, and the most channels, that a scan visits in one step.
     static let unackedPerSlice = 1024
     static let channelsPerSlice = 64
     /// When a connection has more stalled consumers than this, it removes the cancelled ones from its list.
     static let stalledConsumers = 64
     /// When a node has more timers than this, it drops those that are no longer needed.
     static let maxTimers = 4096
-    /// Consumers ended in one slice.
+    /// The most consumers that are cancelled in one step of a long task.
     static let consumersPerSlice = 1024
-    /// Queues, connections or channels described in one slice of a listing.
+    /// The most queues, connections or channels that a management listing describes in one step.
     static let listedPerSlice = 64
     /// The most settings and declarations from the control plane that the node starts to apply in one tick.
     static let changesPerSlice = 32
-    /// Queues whose counters are read in one slice.
+    /// The most queues whose counters are read in one step of a long task.
     static let countedPerSlice = 256
-    /// Pattern-matching steps in one slice when policies are matched to queues, and the additional steps charged for
-    /// each queue.
+    /// The budget of pattern-matching steps for one turn of applying policies to queues, and the fixed cost that each
+    /// queue takes from that budget in addition to its matching.
     static let policyStepsPerSlice = 65_536
     static let policyStepsPerQueue = 64
     /// The most pattern-matching steps that all policies of a vhost together may spend on one queue or exchange name.
@@ -151,14 +155,14 @@ enum Limits {
     static let flushesPerTick = 8
     /// The size of the pieces in which a snapshot is written to the journal or sent to another node.
     static let snapshotPieceBytes = 131_072
-    /// Pause between two slices of a snapshot.
+    /// The pause between writing two parts of a large snapshot.
     static let snapshotPauseNanoseconds: UInt64 = 1_000_000
     /// To free old journal segments, Raft groups write new snapshots and the node rewrites its topology. This happens
     /// only if the journal is this many times as large as the data to be written.
     static let snapshotGain = 4
     /// The delay before unconfirmed commands for a quorum queue are sent again.
     static let quorumRetryMilliseconds: UInt64 = 300
-    /// `quorumRetryMilliseconds` grows by one millisecond per this many bytes, because large commands take longer to
+    /// The number of sent bytes that add one millisecond to `quorumRetryMilliseconds`. Large commands take longer to
     /// reach the disks of a majority.
     static let quorumRetryBytes = 16_384
     /// The retry delay while no leader is known.
@@ -172,12 +176,13 @@ enum Limits {
     /// for all quorum queues together. It is not 0, so that stuck queues do not stop publishers to the others.
     static let quorumQueueShareBytes = 1_048_576
     static let quorumBacklogBytes = 134_217_728
-    /// Deliveries of one consumer that may wait for room in its connection; further ones stay in the queue.
+    /// The most deliveries, and the most bytes, that may wait for room in the connection of one quorum queue consumer.
+    /// Further messages stay in the queue.
     static let quorumPending = 1024
     static let quorumPendingBytes = 1_048_576
-    /// Deliveries that the leader sends again in one batch when a consumer may have missed some.
+    /// The most deliveries that a quorum queue's leader sends again in one batch when a consumer may have missed some.
     static let quorumResumed = 1024
-    /// Prefetch of a consumer with automatic acknowledgement.
+    /// The prefetch limit that a quorum queue applies to a consumer with automatic acknowledgement.
     static let quorumAutomaticAckWindow = 1024
     /// After a snapshot, a quorum queue keeps its newest log entries for members that lag: at most this many, with at
     /// most this many bytes.
@@ -192,7 +197,7 @@ enum Limits {
     /// When a relay has more channels than this, including closing ones, the node stops reading from the relay's
     /// client.
     static let relayChannels = 8_192
-    /// Relays that all other nodes together may open to one node.
+    /// The most relays that all other nodes together may open to one node.
     static let maxRelays = 32_768
     /// The most queues that one message on a relay may be addressed to.
     static let relayQueues = 8_192
@@ -212,7 +217,7 @@ enum Limits {
     static let mirrorFramesPerTick = 16
     /// When more than this many bytes wait for one mirror, the node stops reading from publishers.
     static let mirrorBacklogBytes = 33_554_432
-    /// Messages read in one slice when a new mirror is sent the messages from before it joined.
+    /// The most messages that are read in one step when a queue's existing messages are copied to a new mirror.
     static let mirrorCopiedPerSlice = 512
     /// The most changes to mirrored queues that are proposed in one entry of the metadata log.
     static let mirrorChanges = 256
@@ -225,33 +230,33 @@ enum Limits {
     static let mirrorSilenceHeartbeats: UInt64 = 100
     /// How long a node must be down before its transient queues are deleted.
     static let nodeDownMilliseconds: UInt64 = 1_000
-    /// Requests carried out in one tick.
+    /// The most requests, such as declarations, that a node carries out in one tick.
     static let requestsPerTick = 256
     /// Longest interval between checks for deliveries that are unacknowledged for too long (RabbitMQ's channel tick).
     static let deliveryAckCheckMilliseconds: UInt64 = 60_000
     /// How long a request of the control plane may wait for its answer. A quorum queue without a leader never answers.
     static let controlMilliseconds: UInt64 = 60_000
-    /// Messages that the control plane may read at once.
+    /// The most messages that one management request may fetch from a queue.
     static let maxFetched = 10_000
     /// The most body bytes that the control plane may read at once. A single message may be larger.
     static let fetchedBodyBytes = 33_554_432
-    /// Interval between two readings of the counters.
+    /// The interval at which counters are sampled to compute message rates.
     static let samplingMilliseconds: UInt64 = 1000
     /// Interval between two checks of the memory in use and of the free disk space. The space that `diskFreeLimit`
     /// reserves must be enough for all writes between two checks.
     static let memoryCheckMilliseconds: UInt64 = 100
-    /// The number of memory checks before unacknowledged messages may be evicted again.
+    /// The number of memory checks between two passes that evict unacknowledged messages from memory.
     static let evictionWindows: UInt64 = 10
     /// Above this percentage of the memory limit, publishers share the memory that is left.
     static let memoryTightPercent = 80
-    /// When memory is tight, one connection may fill this fraction (1/64) of the remaining memory before the next
-    /// check.
+    /// When memory is tight, the remaining memory is divided by this number to get the bytes that one connection may
+    /// publish before the next check.
     static let memoryShares = 64
     /// The bytes that a connection may always publish before the next check, however little memory is left.
     static let minPublishedBytes = 16_384
-    /// The number of queue entries that one connection's publishes may create between two checks. A small message that
-    /// is routed to very many queues takes far more memory than its size suggests.
+    /// The most queue entries that one connection's publishes may create between two checks. A small message that is
+    /// routed to very many queues takes far more memory than its size suggests.
     static let publishedCopies = 1_000_000
-    /// Publishers are read again when memory in use has fallen to this percentage of the limit.
+    /// The percentage of the memory limit below which a memory alarm is cleared, so that publishers can continue.
     static let memoryResumePercent = 90
 }

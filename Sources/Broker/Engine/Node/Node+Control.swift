@@ -37,13 +37,14 @@ extension Node {
         queue.putBack(entry)
     }
 
-    /// Visits the existing queues in the order of their declaration, a slice per tick, and then calls `finished`. The
-    /// default slice size assumes that a visit is as quick as reading counters.
+    /// Visits the existing queues in the order of their declaration, `perSlice` queues at a time, and then calls
+    /// `finished`. The default batch size assumes that a visit is as quick as reading counters.
     func visitQueues(
         perSlice: Int = Limits.countedPerSlice, _ visit: @escaping (Queue) -> Void,
         finished: @escaping () -> Void
     ) {
-        // Pass the slots as they are, including the empty ones, because making a compact copy would block the loop.
+        // Pass the queue list's slots as they are, including the empty ones, because making a compact copy would block
+        // the loop.
         self.visit(topology.queues.slots, perSlice: perSlice, visit, finished: finished)
     }
 
@@ -67,8 +68,8 @@ extension Node {
         visitInSlices(channels, { channel in if channel.phase != .ended { visit(channel) } }, finished: finished)
     }
 
-    /// Visits every unacknowledged delivery, a slice per tick. If `change` returns an entry, it replaces the delivery's
-    /// entry.
+    /// Visits every unacknowledged delivery, spreading the work over several ticks. If `change` returns an entry, it
+    /// replaces the delivery's entry.
     func visitUnacked(
         _ change:
             @escaping (Node, QueueEntry, Queue, ChannelReference, _ tag: UInt64) -> QueueEntry?,

@@ -1,7 +1,7 @@
-/// Cleanup after channels and consumers that have ended, in slices if there is much to do.
+/// Cleans up after channels and consumers that have ended. A large cleanup is spread over several ticks.
 extension Node {
-    /// Requeues the unacknowledged deliveries of a channel that has ended. The first slice is requeued at once, unless
-    /// this tick has already requeued a slice. The rest follows in later ticks.
+    /// Requeues the unacknowledged deliveries of a channel that has ended. The first batch is requeued at once, unless
+    /// this tick has already requeued a full batch. The rest follows in later ticks.
     func requeue(_ unacked: inout Unacked, keeping consumers: [Consumer], exceptPending: Bool) {
         let count = unacked.count
         var deliveries = Unacked()
@@ -13,7 +13,7 @@ extension Node {
         if !isDone { scheduleTask(.giveBack(returning)) }
     }
 
-    /// Cancels consumers at once and removes them from their queues: the first slice now, the others in later ticks.
+    /// Cancels consumers at once and removes them from their queues: the first batch now, the others in later ticks.
     func cancel(_ consumers: [Consumer]) {
         // Store each queue with its consumer, because a consumer does not retain its queue.
         // order-free: `consumers` is an array.
@@ -32,7 +32,7 @@ extension Node {
         }
     }
 
-    /// Does the first slice of some work at once and the others in later ticks.
+    /// Calls `step` once now, and again in later ticks until it returns true.
     private func inSlices(_ step: @escaping (Node) -> Bool) {
         if !step(self) { scheduleTask(.control(step)) }
     }

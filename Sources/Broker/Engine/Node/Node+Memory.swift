@@ -29,7 +29,7 @@ extension Node {
         }
     }
 
-    /// Measures the memory once all queues have been scanned, and frees or rations it as needed.
+    /// Measures the memory once all queues have been scanned, and frees memory or slows down publishers as needed.
     private func finishMemoryScan() {
         measureMemory()
         closeConnectionHoldingMostMemory()

@@ -6,8 +6,8 @@ struct PendingRequest {
     let request: NodeRequest
     let origin: Origin
     let virtualHost: VirtualHost
-    /// Set once `ClassicQueue.catchUp` has postponed the request. Holds the arrival number of the last message that the
-    /// request waits for, and the time at which it stops waiting.
+    /// Nil unless `ClassicQueue.catchUp` has postponed the request. It then holds the arrival number of the last
+    /// message that the request waits for, and the time at which it stops waiting.
     var wait: (arrival: UInt64, deadline: Instant)?
 }
 

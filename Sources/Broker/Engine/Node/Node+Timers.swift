@@ -4,7 +4,7 @@ extension Node {
     /// Timers that have not fired; for tests.
     var timerCount: Int { timers.count }
 
-    /// Checks a connection's deadlines in the next tick.
+    /// Schedules a check of the connection's timeouts and heartbeats for the next tick.
     func watch(_ connection: Connection) {
         watch(connection, until: now)
     }

@@ -27,7 +27,7 @@ package final class Node {
     var router = Router()
     private var random: SplitMix64
 
-    /// The transaction that is being committed right now; nil between the slices of a commit.
+    /// The transaction that is being committed right now; nil between two steps of a long commit.
     @exclusivity(unchecked) var committing: TransactionEnd?
     var failedLogins = FailedLogins()
     /// Channels whose publishes wait for the disk, by the publisher number in `MessageRecord`.
@@ -42,7 +42,7 @@ package final class Node {
     /// The node's members of Raft groups.
     let replicas = Replicas()
     let quorum = QuorumQueues()
-    /// Transactions between this node and others.
+    /// Delivers committed transactions to queues on other nodes and to quorum queues.
     let rollForward = RollForward()
     /// Raft groups found in the journal that the node has not joined yet.
     var storedGroups = StoredGroups()
@@ -328,7 +328,7 @@ package final class Node {
 
     // MARK: Tasks in slices
 
-    /// Caps the usual slice size `size` at `NodeConfiguration.maxSlice`.
+    /// Returns how many items a long task may handle in one step: `size`, unless `NodeConfiguration.maxSlice` is lower.
     @inline(__always)
     func sliceLimit(_ size: Int) -> Int { min(size, configuration.maxSlice) }
 
@@ -337,8 +337,8 @@ package final class Node {
         alarms.noteWork()
     }
 
-    /// Runs one slice of the next task. While many tasks are waiting it also runs further short ones, because clients
-    /// may create hundreds of them in one tick.
+    /// Runs one step of the next long task. While many tasks are waiting it also runs further short ones, because
+    /// clients may create hundreds of them in one tick.
     private func carryOutTasks() {
         var budget = Limits.sliceEntries
         let extraTasks = work.taskCount / Limits.waitingTasksPerExtraTask
@@ -350,7 +350,7 @@ package final class Node {
         }
     }
 
-    /// Does one slice; returns whether the task is finished.
+    /// Does the next part of a task, and returns whether the task is finished.
     private func carryOut(_ task: SliceTask) -> Bool {
         switch task {
         case .release(let removed):

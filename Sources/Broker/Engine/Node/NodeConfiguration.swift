@@ -10,12 +10,12 @@ package struct NodeConfiguration {
     package var name: String
     /// Who may log in, besides the users that the broker has stored.
     package var users: Users
-    /// Memory above which publishers are not read any more, in bytes.
+    /// The memory usage, in bytes, above which the node stops reading from publishers.
     package var memoryLimit: Int
     /// Memory that other parts of the process use for this node, in bytes; it counts against the limit.
     package var memoryElsewhere: @Sendable () -> Int = { 0 }
-    /// When messages take more bytes than this, those that are on disk are evicted from memory. Nil means an eighth of
-    /// the memory limit.
+    /// The memory usage of messages, in bytes, above which those that are also on disk are evicted from memory. Nil
+    /// means an eighth of the memory limit.
     package var warmBytes: Int?
     /// Free disk space below which publishers are no longer read, in bytes (RabbitMQ, `disk_free_limit`: 50 MB). It
     /// includes room for the journal's next segments, so that messages already accepted can still be written.
@@ -40,11 +40,11 @@ package struct NodeConfiguration {
     /// Bytes of memory that may lie unused between messages before these are packed together; nil for a sixteenth of
     /// the memory limit. Packing visits every message, so a small value suits only a node with few of them.
     package var maxIdleBytes: Int?
-    /// The approximate size in bytes of one slice of a quorum queue's snapshot. One slice is written per tick, and the
-    /// queue applies no commands until the last slice is written.
+    /// Roughly how many bytes of a quorum queue's snapshot are written per tick. The queue applies no commands until
+    /// the whole snapshot is written.
     package var snapshotSliceBytes = 1 << 19
-    /// The maximum number of items in one slice of any long task, at least 1. The simulators set it so low that even
-    /// short tasks take several ticks.
+    /// The maximum number of items that any long task handles in one step, at least 1. The simulators set it so low
+    /// that even short tasks take several ticks.
     var maxSlice = Int.max
     /// The number of this start of a single node; never 0. If the node's quorum queues have recorded a later start, the
     /// node uses the number after that one instead.

@@ -78,7 +78,7 @@ struct ExchangeFlags {
 enum NodeAnswer {
     case done
     case declared(queue: String, messages: Int, consumers: Int)
-    /// Messages that a purge or a deletion removed.
+    /// The number of messages that a purge or a deletion removed.
     case removed(messages: Int)
     /// A consumer has been created. Its queue is included because a consumer does not retain its queue.
     case consuming(Consumer, Queue)

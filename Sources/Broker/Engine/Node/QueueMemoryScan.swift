@@ -1,5 +1,5 @@
-/// Sums over all queues for the memory check, computed in slices because reading 50,000 queues at once takes
-/// milliseconds.
+/// Adds up the memory and the ready messages of all queues for the memory check. The work is spread over several ticks,
+/// because reading 50,000 queues at once takes milliseconds.
 struct QueueMemoryScan {
     struct Sums {
         /// Memory of the queues' entries.
@@ -19,7 +19,7 @@ struct QueueMemoryScan {
         if running == nil { running = (queues.slots.indices, Sums()) }
     }
 
-    /// Reads the next slice; returns whether a scan has ended with it.
+    /// Adds the next batch of queues to the sums. Returns true if that completes the scan.
     mutating func proceed(_ queues: borrowing SlotList<Queue>) -> Bool {
         guard var (unreadSlots, partialSums) = running else { return false }
         // Start over if the list has been compacted, because unread queues have then moved to the front.

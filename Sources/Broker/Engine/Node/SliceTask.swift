@@ -1,6 +1,7 @@
 internal import WarrenJournal
 
-/// Work too long for one tick, done a slice at a time.
+/// Work that would take too long for one tick. It is done in limited steps, called slices, so that clients are served
+/// in between.
 enum SliceTask {
     /// Frees the messages that a purge or a deletion removed.
     case release(PendingRelease)
@@ -13,7 +14,8 @@ enum SliceTask {
     /// Any other work. The closure does one slice, and returns whether the work is finished.
     case control((Node) -> Bool)
 
-    /// Roughly how many entries the next slice handles. The number is larger than a slice if the task needs several.
+    /// An estimate of how many entries the task handles next, which is charged to the tick's budget. For a task that
+    /// needs several ticks, it may exceed what one step handles.
     var sliceSize: Int {
         switch self {
         case .release(let removed): removed.count
@@ -33,7 +35,7 @@ final class PendingRelease {
 
     var count: Int { removed.count }
 
-    /// Releases one slice; returns whether nothing is left.
+    /// Frees a limited number of the messages, and returns whether all have been freed.
     func releaseSome(in node: Node) -> Bool {
         var budget = node.sliceLimit(Limits.sliceEntries)
         while budget > 0, !removed.ready.isEmpty {
@@ -72,7 +74,7 @@ final class Returning {
         return oldest.tag <= decided.upTo
     }
 
-    /// Requeues or settles one slice; returns whether nothing is left.
+    /// Requeues or settles a limited number of the deliveries, and returns whether none is left.
     func continueReturning(in node: Node) -> Bool {
         for _ in 0..<node.sliceLimit(Limits.sliceEntries) {
             guard let delivery = unacked.popFirst() else { return true }

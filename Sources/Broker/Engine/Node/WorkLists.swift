@@ -10,7 +10,7 @@ struct WorkLists {
     private var requests = Deque<PendingRequest>()
     private var proposals = Deque<Proposal>()
     private var tasks = Deque<SliceTask>()
-    /// Deliveries of ended channels that were requeued in this tick.
+    /// The number of deliveries of ended channels that were requeued in this tick.
     private var givenBack = 0
 
     var requestCount: Int { requests.count }
@@ -22,7 +22,7 @@ struct WorkLists {
     mutating func beginTick() { givenBack = 0 }
 
     /// Returns whether deliveries may be requeued at once, and if so adds `count` to this tick's total. Returns false
-    /// if this tick has already requeued a slice.
+    /// if this tick has already requeued `slice` deliveries or more.
     mutating func mayGiveBack(_ count: Int, slice: Int) -> Bool {
         guard givenBack < slice else { return false }
         givenBack += count
@@ -42,7 +42,7 @@ struct WorkLists {
 
     mutating func dequeueOverLength() -> [Queue] { Self.dequeueAll(&overLength) }
 
-    /// Returns false if the connection is in the list already.
+    /// Adds a connection that has something to send. Returns false if it is already in the list.
     @inline(__always)
     mutating func add(dirty connection: Connection) -> Bool {
         guard !connection.isDirty else { return false }

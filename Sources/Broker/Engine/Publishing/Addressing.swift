@@ -1,7 +1,7 @@
 internal import WarrenAMQP
 
-/// What the properties of a publish ask of the broker: copies for the keys in `CC` and `BCC`, and replies to the
-/// publisher's channel. See `ContentHeaderScan.hasAddresses`.
+/// The extra routing that a message's properties request: copies for the keys in its `CC` and `BCC` headers, and direct
+/// replies to the publisher's channel. `ContentHeaderScan.hasAddresses` tells whether a message has any.
 struct Addressing {
     /// The additional routing keys from `CC` and `BCC`, without duplicates.
     private(set) var copies: [[UInt8]] = []

@@ -18,7 +18,8 @@ struct Confirms {
     private var confirmedUpTo: UInt64 = 0
     /// The number of consecutive publishes after `confirmedUpTo` that are settled but not yet confirmed.
     private var settledRun: UInt64 = 0
-    /// All publishes after the settled run. Index 0 is publish number `confirmedUpTo + settledRun + 1`.
+    /// The publishes that follow those counted in `settledRun`. Index 0 is publish number
+    /// `confirmedUpTo + settledRun + 1`.
     private var outstanding = OutstandingRing()
     /// The publishes settled in this tick that need a frame of their own, because they were refused or settled out of
     /// order.

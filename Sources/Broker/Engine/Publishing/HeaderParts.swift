@@ -7,9 +7,9 @@ struct HeaderParts {
     var replyTo: [UInt8]?
     var expiration: [UInt8]?
 
-    /// Class, weight and size of the body.
+    /// The header's first three fields: the class id, the weight and the body size.
     private let start: UnsafeRawBufferPointer
-    /// The length of `start`: class 2, weight 2 and body size 8.
+    /// The length of `start` in bytes: 2 for the class id, 2 for the weight and 8 for the body size.
     private static let startBytes = 12
     private let flags: PropertyFlags
     /// The unchanged properties: those before `headers`, those between `headers` and `reply_to`, and those after

@@ -7,7 +7,7 @@ internal import WarrenJournal
 struct PublishAssembly {
     /// The route; nil for a delivery that another node sends to a consumer on this node.
     let route: CachedRoute?
-    /// The key for the record; see `MessageRecord`.
+    /// The encoded exchange name and routing key, followed by any `BCC` keys, as `MessageRecord` stores them.
     private var key: [UInt8]
     let isMandatory: Bool
     private(set) var header: [UInt8]?
@@ -35,7 +35,7 @@ struct PublishAssembly {
     /// Whether each chunk of the body is written to the journal as soon as it has arrived.
     var isWrittenAsItComes: Bool { bodyID != 0 }
 
-    /// Takes the content header of a publisher's message, and does what its properties ask for; see `Addressing`.
+    /// Takes the content header of a publisher's message, and applies its `CC`, `BCC` and direct reply-to properties.
     mutating func begin(
         published payload: UnsafeRawBufferPointer, scan: ContentHeaderScan, replyAddress: String?, in node: Node,
         isTransactional: Bool = false

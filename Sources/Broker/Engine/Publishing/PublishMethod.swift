@@ -34,7 +34,7 @@ struct PublishMethod {
         }
     }
 
-    /// Reads a stored key.
+    /// Parses the encoded exchange name and routing key of a stored message. Returns nil if they are malformed.
     init?(key: UnsafeRawBufferPointer) {
         var reader = WireReader(key)
         guard let exchange = try? reader.readShortBytes(), let routingKey = try? reader.readShortBytes() else {

@@ -29,13 +29,14 @@ final class CompactionPass {
         case begin, collectUnacked, write
     }
 
-    /// Who holds the entry that a record names.
+    /// The queue or channel that holds a message which a journal record refers to.
     private enum Holder {
         case queue(ClassicQueue)
         case channel(Channel, tag: UInt64)
     }
 
-    /// A name in a record whose message is still held, with its holder and its expiry in that queue.
+    /// One queue's copy of a journaled message that is still needed: its identifier, its holder and its expiry in that
+    /// queue.
     private typealias NeededName = (name: MessageName, holder: Holder, wallExpiry: UInt64)
 
     init(_ segments: [SegmentSize], keptBytes: Int, isWhole: Bool) {
@@ -44,7 +45,7 @@ final class CompactionPass {
         self.isWhole = isWhole
     }
 
-    /// Does one slice; returns whether the pass has ended or waits for something else.
+    /// Does the next step of the pass. Returns true if the pass has ended or is waiting for another operation.
     func proceed(in node: Node) -> Bool {
         isParked = false
         switch step {
@@ -162,7 +163,8 @@ final class CompactionPass {
         }
     }
 
-    /// Copies a record if it is still needed. Returns how many bytes were written, and how many names were looked up.
+    /// Copies a record if it is still needed. Returns how many bytes were written, and how many queue entries were
+    /// looked up.
     private func copyIfNeeded(_ record: JournalRecord, in node: Node) -> (bytes: Int, names: Int) {
         if record.kind == RecordKind.chunk.rawValue { return (node.store.bodies.rewriteChunk(record), 1) }
         guard let publish = PublishRecord(record) else { return (0, 0) }
@@ -192,7 +194,7 @@ final class CompactionPass {
         }
     }
 
-    /// The names in a record whose messages a queue or a channel still holds.
+    /// Returns the copies of a journaled message, one per queue, that a queue or a channel still holds.
     private func neededNames(in publish: PublishRecord, at location: JournalLocation, in node: Node) -> [NeededName] {
         var neededNames: [NeededName] = []
         for index in 0..<publish.nameCount {

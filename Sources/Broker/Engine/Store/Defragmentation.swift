@@ -29,7 +29,7 @@ final class Defragmentation {
         relocateReadyMessages()
     }
 
-    /// Visits all queues, a slice per tick, and then goes on with the unacknowledged messages.
+    /// Visits all queues, a limited number of messages per tick, and then goes on with the unacknowledged messages.
     private func relocateReadyMessages() {
         let replyQueues: [Queue?] = store.node.waitingReplies.queues
         var queues = [store.node.topology.queues.slots, replyQueues].joined()[...]
@@ -117,7 +117,8 @@ final class Defragmentation {
     }
 }
 
-/// The progress of a pass through a queue: the last sequences that it has visited.
+/// The progress of a pass through a queue: the sequence number of the last visited message in each of the queue's two
+/// lists.
 struct DefragmentationPlace {
     var sorted: UInt64 = 0
     var ready: UInt64 = 0

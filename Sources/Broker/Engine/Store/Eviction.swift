@@ -1,7 +1,8 @@
 internal import WarrenJournal
 
-/// Bounds the memory for messages: while `MessageStore.isEvicting`, messages that are on disk leave memory and become
-/// cold. `ClassicQueue+Cold.swift` chooses them, and reads them back.
+/// Limits the memory that messages use. While `MessageStore.isEvicting` is true, messages that are on disk are removed
+/// from memory, and are then called cold. `ClassicQueue+Cold.swift` chooses these messages and loads them again when
+/// they are needed.
 final class Eviction {
     /// Unowned: the store outlives its parts.
     private unowned(unsafe) let store: MessageStore
@@ -14,7 +15,7 @@ final class Eviction {
 
     init(_ store: MessageStore) { self.store = store }
 
-    /// Evicts a slice of ready messages; the queues take turns. Returns whether there is more to do.
+    /// Evicts a limited number of ready messages; the queues take turns. Returns whether there is more to do.
     func evictSome() -> Bool {
         let node: Node = store.node
         var budget = node.sliceLimit(Limits.evictedPerTick)
@@ -31,8 +32,9 @@ final class Eviction {
         return hasMore
     }
 
-    /// Evicts unacknowledged messages in slices, once in `Limits.evictionWindows` memory checks. This is needed because
-    /// many messages reach the disk only after their delivery, and so cannot be evicted when they are sent.
+    /// Evicts unacknowledged messages over several ticks, once every `Limits.evictionWindows` memory checks. This is
+    /// needed because many messages reach the disk only after their delivery, and so cannot be evicted when they are
+    /// sent.
     func evictUnacked(inMemoryCheck number: UInt64) {
         // Compare periods instead of testing for an exact multiple, because the caller skips a check while it counts
         // very many queues.
@@ -72,7 +74,8 @@ final class Eviction {
 }
 
 extension MessageStore {
-    /// The entry to keep for a sent delivery: cold if memory is short and the message is on disk.
+    /// Returns the entry to keep for an unacknowledged delivery. If memory is short and the message is on disk, the
+    /// message is evicted from memory first.
     @inline(__always)
     func entryToHold(_ entry: QueueEntry) -> QueueEntry {
         // A large body is not evicted here, because its chunks have yet to be sent.

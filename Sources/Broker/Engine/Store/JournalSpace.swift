@@ -95,7 +95,7 @@ final class JournalSpace {
         return Int(Double(copiedThen) * Double(store.keptBytes) / Double(keptThen))
     }
 
-    /// Size above which the journal is compacted.
+    /// The size in bytes above which the journal is compacted.
     private var allowance: Int {
         let messageBytes = neededBytes
         let segmentBytes = node.configuration.segmentBytes
@@ -107,7 +107,7 @@ final class JournalSpace {
         return messageBytes + metadataBytes + max(segmentBytes * 2, messageBytes / Limits.shortDiskPart)
     }
 
-    /// Begins a pass if the journal is several times as large as needed, or `always`.
+    /// Begins a compaction pass if the journal is several times as large as needed, or if `always` is true.
     func compact(always: Bool = false) {
         pass?.tryAgain(in: node)
         // Restored messages may not be in their queues yet, and would not be found.
@@ -146,7 +146,7 @@ final class JournalSpace {
 
     func isRunning(_ pass: CompactionPass) -> Bool { self.pass === pass }
 
-    /// A pass has ended; `copiedBytes` is nil if it did not look at all segments.
+    /// Records the end of a compaction pass. `copiedBytes` is nil if the pass did not look at all segments.
     func ended(_ pass: CompactionPass, hasLeftSome: Bool, copiedBytes: Int?) {
         self.pass = nil
         if let copiedBytes { lastPass = (copiedBytes, pass.keptBytes) }

@@ -2,15 +2,15 @@ internal import WarrenBasics
 internal import WarrenJournal
 
 /// Bodies over `Limits.chunkBytes`, which are stored in chunks. Each chunk is a record of its own in the journal,
-/// written as soon as it has arrived, and read back when it is sent. A chunk takes effect only when a message's record
-/// refers to its body.
+/// written as soon as it has arrived, and read from disk again if it is not in memory when it must be sent. A chunk
+/// takes effect only when a message's record refers to its body.
 final class LargeBodies {
     /// Unowned: the store outlives its parts.
     private unowned(unsafe) let store: MessageStore
     /// The records of the messages whose chunks are in the journal, by the ids of their bodies.
     private var records: [UInt64: RecordPosition] = [:]
     private var lastID: UInt64 = 0
-    /// Chunks that are being read back, and the callbacks that wait for each.
+    /// Chunks that are being read from disk, and the callbacks that wait for each.
     private var waiters: [JournalLocation: [(Node) -> Void]] = [:]
 
     init(_ store: MessageStore) { self.store = store }
@@ -93,8 +93,8 @@ final class LargeBodies {
 
     // MARK: Cold chunks
 
-    /// The memory of a chunk, or nil if it must be read back. In that case this starts the read, and calls `ready` when
-    /// it is done.
+    /// The memory of a chunk, or nil if it must first be read from disk. In that case this starts the read, and calls
+    /// `ready` when it is done.
     func chunkMemory(
         _ index: Int, of record: RecordPosition, _ shape: MessageRecord.Shape, ready: @escaping (Node) -> Void
     ) -> RecordPosition? {

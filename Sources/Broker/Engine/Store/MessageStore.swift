@@ -42,13 +42,13 @@ final class MessageStore {
     /// Messages that have ended (left their queues for good) in this tick.
     @exclusivity(unchecked) private var endedMessages: [MessageName] = []
 
-    // Commits of several slices.
-    /// How many multi-slice commits have begun and are not complete.
+    // Commits that take several steps.
+    /// How many commits that take several steps have begun and are not complete.
     private(set) var openCommits = 0
     private(set) var lastCommit: UInt64 = 0
-    /// The number of the commit whose slice is being written.
+    /// The number of the multi-step commit that is doing one of its steps right now, if any.
     @exclusivity(unchecked) private(set) var currentCommit: UInt64?
-    /// Messages that have ended in this slice.
+    /// Messages that have left their queues for good during the current step of that commit.
     private var endedInCommit: [MessageName] = []
 
     // What waits for the disk.
@@ -63,7 +63,7 @@ final class MessageStore {
     /// write.
     private var isFlushTimerSet = false
     private var isFlushDue = false
-    /// The position after the record of `journalStart`.
+    /// The journal position just after the record that `journalStart` wrote.
     @exclusivity(unchecked) private var startEnd = JournalPosition.zero
 
     init(_ configuration: NodeConfiguration) {
@@ -94,7 +94,7 @@ final class MessageStore {
         memory.release(record)
     }
 
-    /// Does a slice of eviction if memory for messages is short. Returns whether there is more to do.
+    /// Evicts a limited number of messages from memory if memory is short. Returns whether there is more to do.
     func evictSome() -> Bool {
         isEvicting = journal.keepsBytes && memory.occupiedBytes > node.configuration.warmBytesInForce
         return isEvicting && eviction.evictSome()
@@ -145,7 +145,7 @@ final class MessageStore {
         keptBytes += count * (bodyBytes + Self.recordOverhead)
     }
 
-    /// Undoes `keep` for one message or chunk. The low bits of the segment's number are enough.
+    /// Undoes `keep` for one message or chunk. `segment` need only contain the low bits of the segment's number.
     @inline(__always)
     func unkeep(bodyBytes: Int, in segment: some BinaryInteger) {
         segmentUse.remove(from: UInt32(truncatingIfNeeded: segment))
@@ -233,15 +233,16 @@ final class MessageStore {
 
     // MARK: Commits
 
-    /// Begins a commit of several slices and returns its number. Recovery ignores its records unless `closeCommit` has
-    /// followed. A commit of one slice needs no number, because a batch is written atomically.
+    /// Begins a commit that takes several steps, and returns its number. Recovery ignores its records unless
+    /// `closeCommit` has followed. A single-step commit needs no number, because a batch is written atomically.
     func openCommit() -> UInt64 {
         lastCommit = max(lastCommit + 1, journal.appended.rawValue)
         openCommits += 1
         return lastCommit
     }
 
-    /// Runs a slice of a commit: messages that arrive or end meanwhile are journaled with its number, if it has one.
+    /// Runs `work` as one step of a commit. Messages that are added or removed meanwhile are journaled with the
+    /// commit's number, if it has one.
     func inSlice<Result>(ofCommit number: UInt64?, _ work: () -> Result) -> Result {
         currentCommit = number
         let result = work()
@@ -253,7 +254,7 @@ final class MessageStore {
         return result
     }
 
-    /// Journals that a commit of several slices is complete.
+    /// Journals that a commit that took several steps is complete.
     func closeCommit(_ number: UInt64) {
         append(.committed, number: number)
         openCommits -= 1
@@ -331,7 +332,7 @@ final class MessageStore {
         storage.write(batch) { node.store.writeCompleted(batch, $0) }
     }
 
-    /// The disk has answered a write.
+    /// Handles a completed or failed write, and notifies the events that waited for it.
     private func writeCompleted(_ batch: JournalBatch, _ error: StorageError?) {
         journal.completed(batch, error)
         if let error {
@@ -363,7 +364,7 @@ final class MessageStore {
 
     // MARK: Failure
 
-    /// The disk has failed. Nothing is stored any more, and the node closes all connections (fail-stop).
+    /// Records a disk failure. Nothing is stored any more, and the node closes all connections (fail-stop).
     func fail(_ error: StorageError) {
         guard failure == nil else { return }
         failure = error

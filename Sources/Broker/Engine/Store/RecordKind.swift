@@ -15,8 +15,8 @@ internal import WarrenJournal
 ///     begunAnew             queue's id 8
 ///     stopped               for each queue: id 8 | arrival 8
 ///
-/// A settlement ends the message of that name, whether the message's record comes before or after the settlement.
-/// Records of a commit of several ticks count only if its `committed` record follows.
+/// A settlement removes the message that it identifies, whether the message's record comes before or after the
+/// settlement. Records of a commit of several ticks count only if its `committed` record follows.
 enum RecordKind: UInt8 {
     case publish = 1
     /// Messages that have left their queues for good.
@@ -39,7 +39,7 @@ enum RecordKind: UInt8 {
     case raftWrite = 11
     /// A piece of a snapshot of a Raft group.
     case raftSnapshot = 12
-    /// Earlier records of the queue's messages are obsolete. The same names may follow again.
+    /// Earlier records of the queue's messages are obsolete. Later records may reuse the same sequence numbers.
     case begunAnew = 13
     /// Written at a clean shutdown. For each queue, messages after the given arrival have never been delivered. Only
     /// the last such record counts, and the next start cancels it with an empty one.

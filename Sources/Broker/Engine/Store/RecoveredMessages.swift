@@ -13,7 +13,7 @@ final class RecoveredMessages {
     private var searchHint = 0
     /// Entries whose records came out of order.
     private var outOfOrderEntries: [UInt64: QueueEntry] = [:]
-    /// Ended sequences that are not in `entries`.
+    /// The sequence numbers of settled messages that are not in `entries`. Later records for them are ignored.
     private var endedBefore: Set<UInt64> = []
     /// The purged ranges of sequences. A later record with a sequence in one of them is ignored.
     private var endedRanges: [ClosedRange<UInt64>] = []
@@ -21,8 +21,8 @@ final class RecoveredMessages {
     /// older messages that were requeued.
     private var endedUpTo: UInt64 = 0
     private(set) var lastArrival: UInt64 = 0
-    /// The messages up to this arrival may have been delivered. Unless the node was shut down cleanly, that is all of
-    /// them.
+    /// The messages up to this arrival number may have been delivered. Unless the node was shut down cleanly, that is
+    /// all of them.
     var deliveredUpTo = UInt64.max
 
     /// Whether a record with this sequence should be restored: its message is neither known already nor ended. Also
@@ -46,7 +46,7 @@ final class RecoveredMessages {
         }
     }
 
-    /// Ends a message; returns its entry if it was there.
+    /// Marks a message as settled. Returns its entry, or nil if the message is unknown or was already settled.
     func end(_ sequence: UInt64) -> QueueEntry? {
         lastArrival = max(lastArrival, QueueEntry.arrival(of: sequence))
         if let place = place(of: sequence) {
@@ -64,7 +64,7 @@ final class RecoveredMessages {
         return nil
     }
 
-    /// Ends all messages of a range; returns the entries that were there.
+    /// Marks all messages in a range of sequence numbers as settled, and returns the entries that this affects.
     func end(_ range: ClosedRange<UInt64>) -> [QueueEntry] {
         let endArrival = QueueEntry.arrival(of: range.upperBound)
         lastArrival = max(lastArrival, endArrival)
@@ -104,7 +104,7 @@ final class RecoveredMessages {
         return place < entries.count && entries[place].sequence == sequence ? place : nil
     }
 
-    /// The first place with this sequence's arrival or a later one.
+    /// The index of the first entry that arrived no earlier than the message with this sequence number.
     private func firstPlace(from sequence: UInt64) -> Int {
         entries.firstPlace(from: QueueEntry.arrival(of: sequence)) { $0.arrival }
     }

@@ -17,7 +17,7 @@ extension Node {
 
 /// Recovers a node at startup. It reads the journal, and puts the messages that have not ended back into their queues.
 private final class Recovery {
-    /// A record of a commit that took several slices.
+    /// A record of a multi-step commit, kept aside until the commit is known to be complete.
     private struct Uncommitted {
         var kind: RecordKind
         var bytes: [UInt8]
@@ -28,9 +28,9 @@ private final class Recovery {
     private let store: MessageStore
     /// The recovered messages, by queue id.
     private var messages: [UInt64: RecoveredMessages] = [:]
-    /// Records of commits that took several slices, by the transaction's number, until the `committed` record comes.
+    /// Records of commits that took several steps, by the transaction's number, until the `committed` record comes.
     private var uncommitted: [UInt64: [Uncommitted]] = [:]
-    /// Chunks that no message has named yet, by the body's id and the chunk's index.
+    /// Chunks whose message has not been read yet, by the body's id and the chunk's index.
     private var chunks: [UInt64: [UInt64: (location: JournalLocation, byteCount: Int)]] = [:]
     /// All messages with a body in chunks. They keep their chunks until the whole journal has been read, even if they
     /// have ended: a compaction may have written a message again for one of its queues, after it had ended in all
@@ -142,7 +142,7 @@ private final class Recovery {
         if !isReadable { summary.unreadable += 1 }
     }
 
-    /// Restores a message without its body, which is read back when it is needed.
+    /// Restores a message without its body, which is read from disk when it is needed.
     private func applyPublish(
         _ payload: UnsafeRawBufferPointer, _ location: JournalLocation
     ) -> Bool {

@@ -58,7 +58,7 @@ final class TopologyJournal {
         return didJournal
     }
 
-    /// Journals the whole topology again, in slices, so that the segments with its old records can be removed.
+    /// Journals the whole topology again, over several ticks, so that the segments with its old records can be removed.
     func beginRewrite() {
         guard rewrite == nil else { return }
         rewrite = Rewrite(floor: store.journal.segment, changes: store.node.durableTopology[...])
@@ -81,7 +81,7 @@ final class TopologyJournal {
         return true
     }
 
-    /// Returns how many bytes the change takes.
+    /// Appends a change to the journal, and returns the size of its record in bytes.
     @discardableResult
     private func write(_ change: TopologyChange, index: UInt64) -> Int {
         let bytes = TopologyRecord.encode(change, index: index)

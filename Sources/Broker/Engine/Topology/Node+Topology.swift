@@ -57,7 +57,8 @@ extension Node {
         return host
     }
 
-    /// Removes the vhost from the topology and closes its connections at once. Its queues are deleted later, in slices.
+    /// Removes the vhost from the topology and closes its connections at once. Its queues are deleted in later ticks, a
+    /// few at a time.
     private func deleteVirtualHost(_ host: VirtualHost) throws(ProtocolException) -> NodeAnswer {
         topology.remove(host)
         statistics.virtualHostDeleted(routed: host.routed)

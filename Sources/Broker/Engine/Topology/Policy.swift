@@ -25,8 +25,8 @@ struct Policy: Hashable, Sendable {
     /// The name of the operator policy that is merged into this one. If a queue has only an operator policy, `name` is
     /// empty.
     var operatorName: String?
-    /// Set if the pattern of another policy could not be evaluated, so that policy might have applied instead. If no
-    /// policy is known to match, `name` is empty.
+    /// Names another policy whose pattern could not be evaluated, and the cause. That policy might have applied instead
+    /// of this one. Nil if there is no such policy. If no policy is known to match, `name` is empty.
     var doubt: String?
 
     var rank: PolicyRank { PolicyRank(name: name, priority: Int(priority)) }
@@ -117,9 +117,9 @@ struct Policies {
     /// The policy that applies to an object, or nil if none does. A queue's policy is merged with its operator policy.
     /// `steps` is the number of pattern-matching steps that were spent.
     ///
-    /// A policy whose pattern cannot be evaluated is skipped, as in RabbitMQ, and leaves a ``Policy/doubt``. All nodes
-    /// reach the same result, because the matching limit counts steps rather than time, and the nodes share one process
-    /// and so one release of PCRE2.
+    /// A policy whose pattern cannot be evaluated is skipped, as in RabbitMQ, and is reported in the result's
+    /// ``Policy/doubt``. All nodes reach the same result, because the matching limit counts steps rather than time, and
+    /// the nodes share one process and so one release of PCRE2.
     func effective(for name: String, _ subject: PolicySubject) -> (policy: Policy?, steps: Int) {
         var steps = 0
         var doubt: String?

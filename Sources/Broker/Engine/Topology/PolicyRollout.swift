@@ -1,12 +1,12 @@
-/// Reapplies the policies to all queues of a node after a change, a slice per tick. It also tracks which imports of
-/// definitions are under way.
+/// Reapplies the policies to all queues of a node after a change, a limited number of queues per tick. It also tracks
+/// which imports of definitions are under way.
 ///
 /// A queue's policy follows from the metadata alone, so that all nodes agree on it. It is looked up when policies or
 /// queues change, never for a message.
 final class PolicyRollout {
     /// Whether some queues may still have an earlier policy.
     private(set) var isRunning = false
-    /// The queues still to visit; nil if the next slice begins with the first queue.
+    /// The queues still to visit; nil if the next step begins with the first queue.
     private var remainingQueues: ArraySlice<Queue?>?
     /// Control plane requests that have succeeded, but are answered only when every queue has its new policy.
     private var unansweredRequests: [UInt64] = []
@@ -23,7 +23,7 @@ final class PolicyRollout {
         node.scheduleTask(.control { [self] in proceed(in: $0) })
     }
 
-    /// Runs all remaining slices at once. Use it only on a node that is not serving yet, and so has no clients to
+    /// Updates all remaining queues at once. Use it only on a node that is not serving yet, and so has no clients to
     /// delay.
     func finish(in node: Node) {
         #if PLANTED_FAULTS
@@ -34,7 +34,7 @@ final class PolicyRollout {
 
     func answerWhenFinished(_ request: UInt64) { unansweredRequests.append(request) }
 
-    /// Does one slice; returns whether it was the last.
+    /// Applies the policies to the next batch of queues, and returns whether all queues are done.
     private func proceed(in node: Node) -> Bool {
         guard isRunning else { return true }
         var queues = remainingQueues ?? node.topology.queues.slots[...]

@@ -32,7 +32,8 @@ enum QueueArguments {
         ["x-message-ttl", QuorumSettings.leaderLocator],
     ].flatMap { $0 }
 
-    /// Throws for a new queue that RabbitMQ refuses, and for a stream.
+    /// Validates the arguments of a new queue. Throws if RabbitMQ would refuse them, or if they declare a stream, which
+    /// Warren does not support.
     static func check(_ definition: QueueDefinition, queue: String, virtualHost: String) throws(ProtocolException) {
         let isQuorum = definition.isQuorum
         // Arguments that belong to other queue types are refused whatever their values, but only after the remaining

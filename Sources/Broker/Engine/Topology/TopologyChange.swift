@@ -18,7 +18,8 @@ enum TopologyChange {
     case clearPolicy(virtualHost: String, name: String)
     case setSetting(Setting)
     case clearSetting(Setting.ID)
-    /// An import of definitions begins, goes on, or is over; see `Node.areLimitsFinal`.
+    /// Announces that an import of definitions is running or is over. Queues do not enforce their limits during an
+    /// import (`Node.areLimitsFinal`).
     case importing(ImportID, isOver: Bool)
 }
 

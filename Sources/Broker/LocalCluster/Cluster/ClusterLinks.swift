@@ -36,7 +36,7 @@ final class ClusterLinks: Sendable {
 
     // MARK: Nodes
 
-    /// A node has started: opens its links to the other running nodes.
+    /// Records that a node has started, and opens its links to the other running nodes.
     func started(_ number: UInt32) {
         state.withLock { state in
             state.isAlive[Int(number) - 1] = true
@@ -44,8 +44,8 @@ final class ClusterLinks: Sendable {
         }
     }
 
-    /// A node has ended: closes its links, so that the other nodes see it at once. `inOrder` is true if the node was
-    /// shut down gracefully.
+    /// Records that a node has ended, and closes its links, so that the other nodes see it at once. `inOrder` is true
+    /// if the node was shut down gracefully.
     func ended(_ number: UInt32, inOrder: Bool = false) {
         state.withLock { state in
             state.isAlive[Int(number) - 1] = false

@@ -3,7 +3,7 @@ internal import WarrenAMQPServer
 internal import WarrenManagementModel
 internal import WarrenServerTLS
 
-/// A port that belongs to a node of a cluster, open or not.
+/// An AMQP port that is reserved for a cluster node, whether or not the node is currently listening on it.
 struct NodePort: Sendable {
     let reserved: ReservedPort
     /// Nil for plain AMQP.

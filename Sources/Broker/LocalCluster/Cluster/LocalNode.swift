@@ -87,7 +87,7 @@ final class LocalNode: NodeLoop, @unchecked Sendable {
         changed(before, now)
     }
 
-    /// Called by other nodes: the inbox has new parcels.
+    /// Schedules a tick. Other nodes call this after they have put something into this node's inbox.
     func wake() {
         eventLoop.execute { [self] in driver?.tick() }
     }

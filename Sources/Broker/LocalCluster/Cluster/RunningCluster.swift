@@ -41,7 +41,7 @@ package final class RunningCluster: Sendable {
     let clients = Mutex<(@Sendable () -> ClusterTimeline.Clients)?>(nil)
     /// Serializes changes to the watched queues, so that all nodes watch the same ones.
     let watchLock = AsyncLock()
-    /// Since when all nodes have recorded the confirms of each watched queue.
+    /// For each watched queue, the time since which all nodes have been recording its confirms.
     let watchedSince = Mutex<[QueueID: Instant]>([:])
     private let summaries = Mutex<[RecoverySummary]>([])
 
@@ -71,7 +71,7 @@ package final class RunningCluster: Sendable {
         links = ClusterLinks(inboxes)
     }
 
-    /// A temporary cluster does not need the disk space of large segments.
+    /// The maximum journal segment size for a cluster with a temporary directory. It is small to save disk space.
     private static let temporarySegmentBytes = 4 << 20
 
     /// Starts all nodes and returns once each of them serves. `template` configures every node, except for name,

@@ -19,7 +19,7 @@ extension RaftReplica {
         }
     }
 
-    /// Writes that there is no member here any more.
+    /// Records in the journal that this node no longer has a member of the group.
     func journalLoss() {
         node.store.appendRecords { RaftRecord.appendLoss(group: group.id, othersLostFlag, to: &$0) }
     }
@@ -96,11 +96,11 @@ extension RaftReplica {
             mark: SnapshotMark(
                 position: LogPosition(index: appliedIndex, term: term), membership: group.membership(at: appliedIndex)),
             slices: machine.snapshot(at: appliedIndex), floor: floor)
-        // Stop applying entries, because all slices must show the state at `appliedIndex`, even those written in
-        // later ticks.
+        // Stop applying entries, because all parts of the snapshot must show the state at `appliedIndex`, even those
+        // written in later ticks.
         group.setApplyingHeld(true)
         continueSnapshot()
-        // An idle group has no alarm, so nothing else would ask for the next slice.
+        // Wake the group, because an idle group has no timer that would continue the snapshot.
         if snapshotInProgress != nil { wake() }
     }
 
@@ -115,8 +115,8 @@ extension RaftReplica {
         }
     }
 
-    /// Writes the next slice of a snapshot, unless too much of the snapshot is waiting for the disk. Other queues may
-    /// keep the disk busy all the time, and this group applies nothing until the last slice is written. So the snapshot
+    /// Writes the next part of a snapshot, unless too much of the snapshot is waiting for the disk. Other queues may
+    /// keep the disk busy all the time, and this group applies nothing until the snapshot is complete. So the snapshot
     /// continues on a busy disk too, but with fewer bytes in flight.
     func continueSnapshot() {
         guard var progress = snapshotInProgress else { return }
@@ -135,7 +135,8 @@ extension RaftReplica {
         finishSnapshot(progress)
     }
 
-    /// Resumes applying entries after the last slice of a snapshot, and waits for the snapshot to become durable.
+    /// Resumes applying entries after the last part of a snapshot has been written, and waits for the snapshot to
+    /// become durable.
     private func finishSnapshot(_ progress: SnapshotWriting) {
         machine?.snapshotWritten(progress.bytes)
         group.setApplyingHeld(false)
@@ -198,7 +199,7 @@ extension RaftReplica {
 
 /// A write or a snapshot of a Raft group that has become durable.
 enum RaftDurability {
-    /// All writes up to a ticket.
+    /// All writes up to the one with this sequence number are durable.
     case written(ticket: UInt64)
     /// A snapshot that this node has taken.
     case taken(index: UInt64, bytes: [UInt8])
@@ -216,6 +217,6 @@ struct SnapshotWriting {
     /// How many of these bytes are in the journal, and how many of those are known to be durable.
     var journaled = 0
     var durable = 0
-    /// The end of the journal after the last slice.
+    /// The journal position just after the most recently written part of the snapshot.
     var end = JournalPosition.zero
 }

@@ -4,10 +4,10 @@ internal import WarrenRaft
 protocol ReplicatedMachine: AnyObject {
     /// Applies one committed entry. All entries come in order, including those that are not commands.
     func apply(_ entry: RaftEntry)
-    /// Returns a function that produces a snapshot in slices. `index` is the entry that was applied last. No entry is
-    /// applied until the last slice has been written.
+    /// Returns a function that produces the next part of a snapshot each time it is called. `index` is the entry that
+    /// was applied last. No entry is applied until the last part has been written.
     func snapshot(at index: UInt64) -> SnapshotSlices
-    /// Called when the last slice of a snapshot has been written. No entry has been applied since the first slice.
+    /// Called when the last part of a snapshot has been written. No entry has been applied since the snapshot began.
     func snapshotWritten(_ snapshot: [UInt8])
     /// Replaces the state with a snapshot of another member.
     func install(_ snapshot: [UInt8]) throws(SnapshotUnreadable)
@@ -38,7 +38,8 @@ extension ReplicatedMachine {
     var nextDeadline: UInt64? { nil }
 }
 
-/// Appends the next bytes of a snapshot, about `limit` at most; returns whether it is complete.
+/// A function that appends the next part of a snapshot to `bytes`, roughly `limit` bytes at most. It returns whether
+/// the snapshot is complete.
 typealias SnapshotSlices = (_ bytes: inout [UInt8], _ limit: Int) -> Bool
 
 /// A snapshot that cannot be read.
@@ -69,7 +70,7 @@ final class RaftReplica {
     var isSnapshotPending = false
     /// Whether a snapshot from the leader is waiting to become durable, possibly queued behind one of this node's own.
     var isInstalling = false
-    /// The snapshot that is being written, one slice a tick. Meanwhile no entry is applied.
+    /// The snapshot that is being written, one part per tick. Meanwhile no entry is applied.
     var snapshotInProgress: SnapshotWriting?
     /// The bytes received so far of a snapshot that the leader is sending.
     var incomingSnapshot: [UInt8] = []
@@ -112,7 +113,7 @@ final class RaftReplica {
     /// About how many bytes of the snapshot in progress have yet to be written to the journal.
     var unwrittenBytes: Int { snapshotInProgress.map { max(0, neededBytes - $0.journaled) } ?? 0 }
 
-    /// Memory of its snapshots, in bytes.
+    /// The memory that this replica's snapshots use, in bytes.
     var residentBytes: Int {
         // order-free: a sum is the same in any order.
         snapshots.reduce(snapshotInProgress?.bytes.count ?? 0) { $0 + $1.bytes.count }
@@ -139,7 +140,7 @@ final class RaftReplica {
         wake()
     }
 
-    /// Stands for election without waiting.
+    /// Starts an election at once, without waiting for the election timeout.
     func campaign() {
         group.campaign(now: node.now.nanoseconds, into: &output)
         wake()

@@ -23,7 +23,8 @@ final class Replicas {
     var alarmCount: Int { alarms.count }
     /// About how many alarms belong to replicas that were removed.
     private var staleAlarms = 0
-    /// The heap is not rebuilt for this many stale alarms or fewer, even if they make up most of it.
+    /// The number of stale alarms that is always tolerated. Above it, the heap is rebuilt once they make up more than
+    /// half of it.
     private static let staleAlarmsTolerated = 1024
     /// The other nodes that can be reached, ascending, and the incarnation of each.
     private(set) var upNodes: [UInt32] = []
@@ -120,8 +121,8 @@ final class Replicas {
     /// The first segment that the journal must keep for the groups; nil without any.
     var floor: UInt64? { all.map(\.floor).min() }
 
-    /// Snapshots the groups that still have records in `segment` or earlier, so that those segments can be removed.
-    /// Does nothing unless the snapshots are far smaller than `bytes`, the space that would be freed.
+    /// Writes a snapshot of each of the groups that still have records in `segment` or earlier, so that those segments
+    /// can be removed. Does nothing unless the snapshots are far smaller than `bytes`, the space that would be freed.
     func rewrite(through segment: UInt64, freeing bytes: Int) {
         let blockingReplicas = all.filter { $0.floor <= segment }
         let totalBytes = blockingReplicas.reduce(0) { $0 + $1.neededBytes }

@@ -5,7 +5,7 @@ internal import WarrenRaft
 /// Records what one node sees of a failover: the leaders, and the confirms of watched queues in buckets of 10 ms.
 ///
 /// Used on the node's loop only. The caller that runs the cluster owns it, so that the recording outlives the node.
-/// While no queue is watched, a publish costs only the check of `isWatching`.
+/// While no queue is watched, the only cost for a publish is a check of `isWatching`.
 package final class TimelineRecorder {
     /// One watched queue.
     private struct Watch {
@@ -172,7 +172,7 @@ package final class TimelineRecorder {
 
     // MARK: Reading
 
-    /// Watches these queues and no others; `node` knows which of them are declared.
+    /// Replaces the set of watched queues. `node` is used to look up those that are already declared.
     package func watch(_ ids: [QueueID], in node: Node?) {
         var newWatches: [Watch] = []
         for id in ids.prefix(ClusterTimeline.watchedMax) {

@@ -1,7 +1,7 @@
 internal import WarrenManagementModel
 internal import WarrenRaft
 
-/// What management shows of quorum queues, in the words of RabbitMQ's HTTP API.
+/// Describes quorum queues in the terms of RabbitMQ's HTTP API.
 extension Node {
     /// How much this node knows about the messages of a queue: the node that hosts or leads the queue knows everything.
     func knowledge(of queue: Queue) -> QueueKnowledge {

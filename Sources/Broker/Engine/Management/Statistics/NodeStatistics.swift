@@ -43,7 +43,7 @@ struct NodeStatistics {
     /// Excludes messages from `ownMessages`, because they belong to a client of another node.
     mutating func exclude(_ counters: MessageCounters) { relayed = relayed.plus(counters) }
 
-    /// `messages` without those that `exclude` has left out.
+    /// The message counts without those of other nodes' clients that were passed to `exclude`.
     var ownMessages: MessageCounters { messages.minus(relayed) }
 
     /// Fills in the totals. The arguments are the counts of the channels and exchanges that are still there.
