@@ -59,7 +59,8 @@ final class DrillClient: Sendable {
         fileprivate var returned: Set<Int> = []
     }
 
-    /// How long a broker may take to reply to a method: half of a step's time limit, so that a second attempt fits.
+    /// How long a broker may take to reply to a method. It is half of ``DrillRun/stepTimeout``, which leaves time for a
+    /// second attempt.
     static let replyLimit = DrillRun.stepTimeout / 2
 
     let node: DrillNode

@@ -72,8 +72,8 @@ final class Traffic: Sendable {
 
     var ledger: Ledger { state.withLock { $0 } }
 
-    /// Runs one client on each of the given nodes until `meanwhile`, which causes the crashes, returns. Then waits
-    /// until every message is confirmed, and drains the queue.
+    /// Runs one client on each of the given nodes while the closure `meanwhile` causes the crashes. After it returns,
+    /// this waits until every message is confirmed, and drains the queue.
     func run(publishers: [DrillNode], consumers: [DrillNode] = [], meanwhile: () async throws -> Void) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             for node in publishers { group.addTask { await self.keepConnected(from: node, self.publish) } }

@@ -5,8 +5,8 @@ internal import NIOCore
 struct DeliveryLedger: Sendable {
     /// Maximum number of messages in `entries`; older ones are not checked.
     var maxEntries = 65_536
-    /// The most messages in `strays`, which remembers undelivered messages after they leave `entries`, because they may
-    /// still arrive.
+    /// The maximum size of `strays`. That buffer remembers undelivered messages after they leave `entries`, because
+    /// they may still arrive.
     var maxStrays = 65_536
 
     /// The broker's answer to a publish.
@@ -15,7 +15,7 @@ struct DeliveryLedger: Sendable {
     private struct Entry {
         var outcome = PublishOutcome.none
         var isDelivered = false
-        /// Total time with a consumer attached when the message was confirmed, milliseconds.
+        /// When the message was confirmed, in milliseconds on a clock that runs only while a consumer is attached.
         var since: UInt64 = 0
     }
 
@@ -27,7 +27,7 @@ struct DeliveryLedger: Sendable {
     private var firstUnanswered: UInt64 = 1
     private var latestDelivered: UInt64 = 0
     private var latestConfirmed: UInt64 = 0
-    /// Total time with a consumer attached when the last message was delivered, milliseconds.
+    /// When the last message was delivered, in milliseconds on a clock that runs only while a consumer is attached.
     private var lastDeliveryTime: UInt64 = 0
     /// When the first entry was overtaken, that is, when a later message was delivered while the first was still
     /// missing. Measured in total time with a consumer attached; nil if there is no such gap.
@@ -160,8 +160,9 @@ struct DeliveryLedger: Sendable {
             // The wait starts at the message's confirm at the earliest.
             func waited(_ since: UInt64) -> UInt64 { attachedTime - min(attachedTime, max(since, entry.since)) }
             let isOverdueAfterGap = waited(gapSince ?? 0) >= afterGap && latestDelivered > firstNumber
-            // A message that has not been overtaken is not lost while deliveries continue, however long the queue is.
-            // Silence counts only if a later message was confirmed, or if the audit is ending (a limit of 0).
+            // If no later message was delivered, this one may just be waiting in a long queue. It is then lost only if
+            // all deliveries have stopped for `afterSilence`, and either a later message was confirmed or the audit is
+            // ending (`afterSilence` is 0).
             let silenceCounts = latestConfirmed > firstNumber || afterSilence == 0
             let isOverdueAfterSilence = waited(lastDeliveryTime) >= afterSilence && silenceCounts
             guard isOverdueAfterGap || isOverdueAfterSilence else { return }

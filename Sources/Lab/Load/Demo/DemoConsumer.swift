@@ -158,7 +158,8 @@ struct DemoConsumer: Sendable {
 }
 
 extension ClientMessage {
-    /// An `x-death` header alone takes more bytes than this, so a shorter content header cannot contain one.
+    /// A lower bound on the size of an `x-death` header, in bytes. Content headers up to this size are not searched for
+    /// one.
     private static let minDeathBytes = 80
 
     fileprivate var wasDeadLettered: Bool { header.count > Self.minDeathBytes && header.contains("x-death".utf8) }

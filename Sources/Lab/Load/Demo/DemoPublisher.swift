@@ -195,7 +195,7 @@ struct DemoPace {
     private var seconds = 0.0
     private var lastCallTime: UInt64?
 
-    /// The most time that a delayed publisher catches up on, in milliseconds.
+    /// The longest delay, in milliseconds, whose missed messages a publisher still sends afterwards.
     private static let maxCatchUp = 3 * (DemoBeat.calm / .milliseconds(1))
     /// The range of the random factor for the rate.
     private static let jitter = 0.85...1.15

@@ -57,7 +57,8 @@ private final class ConsumerTotals: Sendable {
 private final class ConsumerSession {
     /// The shortest wait before the rate limit is checked again.
     private static let minWaitNanoseconds: UInt64 = 500_000
-    /// The most time that a delayed consumer catches up on. It is short, because the consume rate is an upper limit.
+    /// The longest delay whose missed acks a consumer makes up for afterwards. It is short, because the consume rate is
+    /// an upper limit.
     private static let maxCatchUpNanoseconds: UInt64 = 10_000_000
 
     private let plan: LoadPlan

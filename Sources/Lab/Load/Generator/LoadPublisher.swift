@@ -73,7 +73,7 @@ private final class PublisherSession {
     /// The shortest wait for a message that is not due yet. Above 2000 messages a second, all messages that are due
     /// after one wait are sent together.
     private static let minWaitNanoseconds: UInt64 = 500_000
-    /// A delayed publisher catches up on at most this much time.
+    /// The longest delay whose missed messages a publisher still sends afterwards.
     private static let maxCatchUpNanoseconds: UInt64 = 1_000_000_000
 
     private let plan: LoadPlan

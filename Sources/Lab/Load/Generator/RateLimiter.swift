@@ -5,7 +5,7 @@
 struct RateLimiter {
     /// Nanoseconds from one message to the next.
     private let interval: Double
-    /// The longest time to catch up on, nanoseconds.
+    /// The longest delay, in nanoseconds, whose missed messages are still made up for afterwards.
     private let maxCatchUp: Double
     /// When the next message is due, nanoseconds on the clock that is passed to `due(at:)`.
     private var nextDueTime: Double

@@ -7,7 +7,7 @@ package import WarrenPanelKit
 
 /// What the console knows of each context.
 package struct ContextList: Sendable {
-    /// How long the totals of an answer are kept for the charts.
+    /// How long a broker's polled totals are kept for the charts.
     private static let chartSpan = Duration.seconds(120)
 
     package private(set) var lines: [ContextLine]
@@ -26,7 +26,7 @@ package struct ContextList: Sendable {
 
     subscript(ref: ObjectRef) -> ContextLine? { lines.first { $0.label.name == ref.id.name } }
 
-    /// Stores an answer. After a failure the line keeps its last figures.
+    /// Stores the result of polling a context's broker. After a failure, the context's line keeps its last figures.
     package mutating func receive(_ result: Result<BrokerSummary, EndpointError>, of context: String, at now: Duration)
     {
         guard let index = lines.firstIndex(where: { $0.label.name == context }) else { return }
@@ -71,7 +71,7 @@ package struct ContextLine: Sendable {
         }
     }
 
-    /// The totals of one answer, for the charts; without figures after a failure.
+    /// A broker's totals from one poll, for the charts. Both figures are nil if the poll failed.
     package struct Point: Sendable {
         package let time: Duration
         package let publish: Double?
@@ -94,7 +94,7 @@ package struct ContextLine: Sendable {
     package var error: EndpointError?
     /// When the last attempt ended.
     package var answeredAt: Duration?
-    /// The last answers, the oldest first.
+    /// The totals from recent polls, oldest first.
     package var points: [Point] = []
 
     /// The endpoint that answered, or else the first one.

@@ -19,7 +19,7 @@ package struct ContextsPanel: ListPanel, BackgroundPanel {
         unlisted: { _ in nil }, words: ContextRows.words, refresh: ContextRows.refresh,
         rows: { lines, _ in lines.map(ContextRows.row) })
 
-    /// The last answers; nil until the contexts are polled.
+    /// The latest results of polling each context's broker; nil until polling first starts.
     package var contextList: ContextList?
 
     package init() {}

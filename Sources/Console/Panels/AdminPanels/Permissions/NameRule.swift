@@ -66,7 +66,7 @@ extension PermissionInfo {
         return "may declare \(configureRule.words()), write to \(writeRule.words()), and read from \(readRule.words())"
     }
 
-    /// Its three expressions.
+    /// The configure, write and read expressions on one line, each after its label.
     var expressions: String {
         [("configure", configure), ("write", write), ("read", read)].map { "\($0) \($1.isEmpty ? "\"\"" : $1)" }
             .joined(separator: "  ")

@@ -10,7 +10,7 @@ extension ObjectDetail {
     /// The maximum number of queues, and of exchanges, that are listed. The others are counted.
     private static let maxListed = 500
 
-    /// The columns of the panel that the border, its padding and the indentation of a row take.
+    /// The total width, in columns, of the border, its padding and a row's indentation.
     private static let marginWidth = 6
 
     /// Describes a user's rights in a vhost. If `isWhole` is true, it also lists the queues and exchanges.

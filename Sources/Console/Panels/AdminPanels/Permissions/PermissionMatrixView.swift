@@ -6,7 +6,7 @@ import WarrenTerminal
 /// Draws the users as rows and the vhosts as columns, with a legend in the lower border.
 enum PermissionMatrixView {
     private static let legend = "C configure  W write  R read: all names  c w r: some  +T topic  · none"
-    /// From this width on a cell shows its expressions too.
+    /// The minimum cell width, in columns, at which a cell also shows the permission's regular expressions.
     private static let wideCell = 20
 
     static func draw(
@@ -67,7 +67,7 @@ enum PermissionMatrixView {
         if !list.rows.isEmpty { canvas.putInBorder([(legend, .dim)], column: 2, row: box.endRow - 1, of: box) }
     }
 
-    /// An equal share of the matrix, widened if a vhost's name would not fit.
+    /// Returns the width of each vhost's column: an equal share of `matrixWidth`, or more if a vhost's name needs it.
     private static func cellWidth(for vhosts: [String], in matrixWidth: Int) -> Int {
         let longestVhost = vhosts.reduce(7) { max($0, TextWidth.of($1)) }
         let widthForVhostName = min(longestVhost, 20) + 2

@@ -29,8 +29,8 @@ package struct PermissionsPanel: ListPanel {
         state.cell(ref).flatMap { ObjectDetail(rightsOf: $0, isWhole: ref == objectShownInDetail(state), state) }
     }
 
-    /// The open cell. A tall screen also shows the selected cell in detail, unless the broker has many queues or
-    /// exchanges.
+    /// The cell whose detail view is open. If there is none, a tall screen shows the selected cell in detail, unless
+    /// the broker has more queues or exchanges than one request can return.
     package static func objectShownInDetail(_ state: any PanelContext) -> ObjectRef? {
         let totals = state.monitor.overview.value?.objectTotals
         let isSmall = both(totals?.queues, totals?.exchanges).map { max($0, $1) <= EndpointCapabilities.largestPage }

@@ -48,7 +48,7 @@ extension PanelContext {
 }
 
 extension Mutation {
-    /// Adds or changes a vhost. Without `metadata` only its limits change.
+    /// Adds or changes a vhost. If `metadata` is nil, only the vhost's limits change.
     static func setVhost(_ name: String, _ metadata: VhostMetadata?, _ limits: LimitChanges, isNew: Bool) -> Mutation {
         var logged = limits.logged
         logged["description"] = metadata.map { .string($0.description) }

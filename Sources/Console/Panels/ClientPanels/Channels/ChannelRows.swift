@@ -103,12 +103,12 @@ extension MessageStats {
 extension ChannelInfo {
     var unroutableRate: Double? { messageStats?.unroutableRate }
 
-    /// An estimate of the publishes per second that get a nack; nil if that is at most a tenth of all publishes. No
-    /// broker counts nacks, so the estimate is the publishes that are neither confirmed nor waiting for a confirm. Both
-    /// the counters and the rates must show such a gap.
+    /// An estimate of the publishes per second that get a nack. No broker counts nacks, so the estimate is the publish
+    /// rate minus the confirm rate. It is nil unless both the counters and the rates show publishes that are neither
+    /// confirmed nor waiting for a confirm. In the rates, those must be more than a tenth of all publishes.
     ///
-    /// RabbitMQ 4.3.6 can count a publish before it counts it as confirmed or waiting. A gap in the counters is
-    /// therefore ignored up to one second's worth of publishes, or up to 1 at lower rates.
+    /// RabbitMQ 4.3.6 can count a publish before it counts it as confirmed or waiting. The counters may therefore
+    /// differ by one second's worth of publishes, and always by 1, without indicating a nack.
     package var refusedRate: Double? {
         guard confirm == true, let publish = messageStats?.publish, let confirms = messageStats?.confirm,
             let (publishRate, confirmRate) = both(publish.rate, confirms.rate),

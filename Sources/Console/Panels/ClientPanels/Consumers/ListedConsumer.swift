@@ -28,7 +28,8 @@ struct ListedConsumer: Sendable {
         var length = Duration.zero
     }
 
-    /// `twin` is the number of earlier AMQP 1.0 links with the same tag and queue. It keeps their IDs distinct.
+    /// Pairs a consumer with its channel. Several AMQP 1.0 links may have the same tag and queue; `twin` is the number
+    /// of such links listed before this one, and keeps their IDs distinct.
     init(_ info: ConsumerInfo, channel: ChannelInfo?, twin: Int = 0) {
         let channelOrQueue = info.channelDetails?.name ?? info.queue?.name ?? ""
         id = ObjectID(
@@ -50,9 +51,9 @@ struct ListedConsumer: Sendable {
     /// The unacknowledged deliveries of its channel.
     var unacked: Int? { channel?.messagesUnacknowledged }
 
-    /// A copy whose ack wait, if it is only a lower bound, is extended to the time since its queue's last ack. The
-    /// queue's history can reach further back, because queues are polled on every panel, but consumers only on the
-    /// Consumers panel.
+    /// Returns a copy with a better estimate of ``ackWait``. If the wait began before the channel was first polled, it
+    /// is extended back to the last ack on the consumer's queue. The queue's history can be longer, because queues are
+    /// polled on every panel, but consumers only on the Consumers panel.
     func withQueueClock(_ history: History) -> ListedConsumer {
         guard let wait = ackWait, wait.isLowerBound, let points = info.queue.map(history.queue) else { return self }
         guard let newestPoint = points.last, let lastAckTime = points.lastAckTime else { return self }

@@ -16,7 +16,7 @@ enum ClusterStrip {
     /// The narrowest and the widest column of the matrix.
     private static let cellWidths = 9...18
     private static let answerWidth = 16
-    /// A panel with this many rows shows the strip even if all nodes are running.
+    /// The minimum panel height, in rows, at which the strip is shown even if all nodes are running.
     private static let tallPanelRows = 32
     private static let minColumns = 60
     /// The columns that the second box needs beside the matrix.

@@ -63,7 +63,7 @@ package struct FailoverPanel: BackgroundPanel {
     package struct Frozen: Sendable {
         /// A copy of the recording, taken when the timeline froze and extended with later data.
         package var recording: ClusterLog
-        /// The incident that it shows; nil for the last seconds before it froze.
+        /// The incident that the timeline shows. If nil, it shows the last seconds before it was frozen.
         var incident: Incident?
         /// How far the window was moved, in milliseconds; negative if earlier.
         var shift = 0.0
@@ -99,8 +99,8 @@ package struct FailoverPanel: BackgroundPanel {
     package private(set) var frozen: Frozen?
     /// The time of the incident that the user has dismissed in order to return to live data.
     private var dismissedIncidentAt: Double?
-    /// The countdown to live data. `change` is the time of the newest incident or repair, and `since` is when its
-    /// ``holdTime`` last started.
+    /// The countdown until the panel returns to live data. `change` is the time of the newest incident or repair, and
+    /// `since` is when the countdown of ``holdTime`` was last restarted.
     private var rest: (change: Double, since: Duration)?
     /// Whether the newest incident or repair has been shown for ``holdTime``.
     private var hasExpired = false
@@ -171,7 +171,7 @@ package struct FailoverPanel: BackgroundPanel {
             let isLateRepair = lastChangeAt - newestIncident.at > Incident.repairSpan
             if frozen?.isAutomatic == true, isNewIncident || isLateRepair { frozen = nil }
         }
-        // While a node is unavailable the picture keeps changing, so the hold time does not start.
+        // While a node is unavailable, the timeline keeps changing, so keep restarting the countdown to live data.
         let hasUnavailableNode = recording.isPolled && recording.nodes.contains(where: \.isAway)
         let keepsChanging = hasUnavailableNode && !hasExpired
         if rest?.change != lastChangeAt || !isAtRest || keepsChanging { rest = (lastChangeAt, now) }
@@ -224,7 +224,8 @@ package struct FailoverPanel: BackgroundPanel {
         frozen = Frozen(recording: monitor.clusterLog, incident: dueIncident(monitor.clusterLog), isAutomatic: false)
     }
 
-    /// Moves the window by half its width, earlier or later; returns whether there is anything to show.
+    /// Scrolls the timeline by half its width: back in time if `step` is -1, and forward if it is 1. Returns false,
+    /// without scrolling, if nothing was recorded for that time.
     package mutating func step(_ step: Int, _ monitor: MonitorState, width: Int) -> Bool {
         let wasLive = frozen == nil
         if wasLive {

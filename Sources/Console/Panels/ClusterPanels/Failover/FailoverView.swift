@@ -8,7 +8,8 @@ import WarrenRecording
 import WarrenReports
 import WarrenTerminal
 
-/// Draws the timeline of an incident, to the hundredth of a second: leaders, confirms, events, and what is still safe.
+/// Draws the timeline of an incident, to the hundredth of a second. It shows leaders, confirms, events, and which
+/// queues one more failure would stop.
 enum FailoverView {
     static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
         if let error = FailoverPanel.refusal(state), error.isRefusal {
@@ -60,7 +61,7 @@ enum FailoverView {
             hasBars: timeline.queues.contains(where: \.isMeasured))
     }
 
-    /// Writes a text from the top of a canvas. The last line ends in "…" if the rows are too few.
+    /// Draws wrapped text from the top of a canvas. If the text does not fit, its last visible line ends in "…".
     static func put(_ text: String, _ role: ThemeRole, _ canvas: inout Canvas) {
         let width = canvas.size.columns
         let rows = canvas.size.rows

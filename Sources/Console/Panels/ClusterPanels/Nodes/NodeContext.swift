@@ -61,10 +61,10 @@ package struct NodeContext: Hashable, Sendable {
         nodes[node].flatMap { $0.evidence.isEmpty ? nil : $0.evidence }
     }
 
-    /// Whether its state rests only on what another node says of it.
+    /// Whether a node's state is known only from another node's report.
     func isHearsay(_ node: String) -> Bool { nodes[node]?.seenFrom != nil }
 
-    /// The queues that it leads and holds; nil if no queues are loaded.
+    /// Counts the queues that a node leads, follows or mirrors; nil if no queues are loaded.
     package func roles(of node: String) -> Roles? {
         guard let queues else { return nil }
         var roles = Roles()
@@ -94,8 +94,8 @@ package struct NodeContext: Hashable, Sendable {
         }
     }
 
-    /// The node's faulty links as one text. Without any, "ok", or "down" for a node that is down; nil if that is
-    /// unknown.
+    /// Describes the node's links for display: the faulty ones if there are any, and otherwise "ok", or "down" if the
+    /// node is down. Nil if the state of the links is unknown.
     func linkWords(of node: NodeInfo) -> String? {
         guard let links = faultyLinks(of: node.name) else { return nil }
         guard links.isEmpty else { return links.joined(separator: ", ") }

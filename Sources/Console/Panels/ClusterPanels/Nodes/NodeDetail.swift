@@ -57,7 +57,7 @@ extension ObjectDetail {
 }
 
 extension ObjectDetail {
-    /// Parts with a smaller share of the memory are left out.
+    /// The minimum share of a node's memory that a category must use to be listed.
     private static let minMemoryShare = 0.02
 
     /// RabbitMQ's categories in plain words. The rest is "other".

@@ -8,7 +8,8 @@ import WarrenTerminal
 /// The links between the nodes as a matrix under the list of nodes. Each link is ok, down, cut or slow. The matrix is
 /// shown if the endpoint reports its links.
 enum NodeLinksView {
-    /// Maximum number of nodes: more do not fit side by side, and the list has a column for links too.
+    /// The maximum number of nodes for which the matrix is shown. More would not fit side by side, and the list of
+    /// nodes still shows their links in a column.
     private static let maxNodes = 9
 
     /// The box of the matrix; nil if there is nothing to show, or the panel is too narrow.

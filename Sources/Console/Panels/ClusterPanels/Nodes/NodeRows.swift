@@ -17,7 +17,7 @@ package struct ListedNode: Sendable {
     fileprivate var roles: NodeContext.Roles? { context.roles(of: info.name) }
     fileprivate var faultyLinks: [String]? { context.faultyLinks(of: info.name) }
 
-    /// The part of its file descriptors that it uses.
+    /// The fraction of the node's file descriptors that is in use.
     fileprivate var descriptors: Double? {
         both(info.fdUsed, info.fdTotal).flatMap { $1 > 0 ? Double($0) / Double($1) : nil }
     }
@@ -141,14 +141,15 @@ package enum NodeRows {
     /// The names of a node's alarms.
     package static func alarms(_ node: NodeInfo) -> [String] { Alarm.all(of: node).map(\.rawValue) }
 
-    /// Its alarms as text: "-" for none, "–" if the broker gives no figures of it.
+    /// A node's alarms as text. It is a hyphen if there are none, and `Figures.notProvided` if the broker reports no
+    /// statistics for the node.
     package static func alarmText(_ node: NodeInfo) -> String {
         let alarms = alarms(node)
         if alarms.isEmpty { return node.hasFigures ? "-" : Figures.notProvided }
         return "! " + alarms.joined(separator: " ")
     }
 
-    /// The part of its memory limit that it uses.
+    /// The fraction of its memory limit that a node uses; nil if that is unknown.
     package static func share(_ node: NodeInfo) -> Double? {
         both(node.memUsed, node.memLimit).flatMap { $1 > 0 ? Double($0) / Double($1) : nil }
     }

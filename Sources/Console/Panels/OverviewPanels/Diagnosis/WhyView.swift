@@ -17,7 +17,7 @@ struct WhyView {
     private var box: TitledBox
     private var chart: Chart?
 
-    /// Nil if the problem has ended.
+    /// Returns nil if the problem has ended.
     init?(_ ref: ObjectRef, _ state: any PanelContext) {
         self.state = state
         detail.needsWholeWidth = true
@@ -82,7 +82,7 @@ struct WhyView {
         }
     }
 
-    /// The text takes priority, so a short screen has no chart.
+    /// The height of the chart, in rows. It is 0 if the text, which takes priority, leaves too little room.
     private var chartHeight: Int {
         let room = state.panelSize.rows - detail.lines.count - 2
         return chart == nil || room < Self.chartRows.lowerBound ? 0 : min(room, Self.chartRows.upperBound)

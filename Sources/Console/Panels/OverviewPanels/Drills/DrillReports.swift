@@ -7,7 +7,7 @@ package struct DrillReports: Sendable {
     package struct Entry: Sendable, Encodable {
         let drill: Drill
         package var report: DrillReport?
-        /// Whether the report is of the console's broker, not of a throw-away cluster.
+        /// Whether the drill ran on the broker that the console is connected to, and not on a throw-away cluster.
         var isHere = false
     }
 

@@ -7,7 +7,7 @@ import WarrenMonitor
 
 /// What the channels report about publisher confirms. Publishes and confirms are compared on confirming channels only.
 struct ConfirmSummary: Sendable {
-    /// Channels in confirm mode, and their confirms per second.
+    /// `confirming` is the number of channels in confirm mode, and `rate` is their total confirms per second.
     private(set) var confirming = 0
     private(set) var rate: Double?
     /// Publishes that are waiting for a confirm. Nil on LavinMQ, where this cannot be computed: it counts only confirm
@@ -20,7 +20,7 @@ struct ConfirmSummary: Sendable {
     /// Channels that publish without confirms or transactions, the busiest first.
     private(set) var channelsWithoutConfirms: [ChannelInfo] = []
 
-    /// Nil while the channels are not polled, and if the broker has no statistics of them.
+    /// Returns nil if there is no recent list of channels, or if the broker's statistics are off.
     init?(_ monitor: MonitorState) {
         guard let page = monitor.recent(monitor.channels), !monitor.areStatisticsOff else { return nil }
         if monitor.capabilities?.product != .lavinMQ { waiting = 0 }

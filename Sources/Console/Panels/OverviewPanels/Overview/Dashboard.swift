@@ -5,7 +5,7 @@ import WarrenMonitor
 import WarrenPanelKit
 import WarrenQueuePanels
 
-/// The rows of the overview's boxes. They are chosen and ordered once for each answer, not for each frame.
+/// The rows of the overview's boxes. They are chosen and sorted when new data arrives, not for each frame.
 ///
 /// Rows are ordered by the magnitude of their mean traffic, and then by name. Exact rates would shuffle them every
 /// second.
@@ -25,7 +25,7 @@ struct Dashboard: Sendable {
         let rate: Double?
     }
 
-    /// The worst first, then the busiest, then the fullest.
+    /// The queues, sorted by the severity of their problems, then by traffic, then by ready messages, all descending.
     private(set) var queues: [QueueRow] = [] {
         didSet {
             queueTargets = queues.map { .queue($0.id) }
@@ -47,14 +47,14 @@ struct Dashboard: Sendable {
     /// The channels that publish or consume.
     private(set) var clients: [ChannelInfo] = []
 
-    /// The number of samples in a mean.
+    /// How many of the latest samples are averaged when rows are ranked.
     private static let meanSamples = 15
     private static let maxNeighbours = 100
 
     init() {}
 
-    /// The `selected` queue is always listed, so that the selection cannot jump to another queue just before a key
-    /// press.
+    /// Builds the rows from the monitor's data. The `selected` queue is always listed, so that the selection cannot
+    /// jump to another queue just before a key press.
     init(_ monitor: MonitorState, queues rows: [QueueRow], selected: QueueID?, problems: ShownProblems) {
         // A retry queue is meant to hold messages, so it is left to the Queues panel unless it has a problem.
         fill(monitor, rows.filter { $0.isProblem || $0.id == selected || !$0.isRetryQueue })

@@ -9,11 +9,11 @@ package struct DashboardLayout {
     private static let full = Size(columns: 72, rows: 17)
     /// The rows that the top and bottom border of a box take.
     private static let frame = 2
-    /// The fewest rows for a box that only a large screen has.
+    /// The minimum height, in rows, of the optional boxes that only a large screen shows.
     private static let minExtra = 4
-    /// The fewest columns for the box beside the queues.
+    /// The minimum width, in columns, of the Exchanges box, which stands beside the Queues box.
     private static let minSide = 28
-    /// The fewest columns for the names and the meters of the unacked messages.
+    /// The minimum width, in columns, of the Unacked box, which must fit queue names and meters.
     private static let minUnacked = 32
 
     /// The boxes on the screen.

@@ -78,7 +78,8 @@ package struct OverviewPanel: BackgroundPanel {
         document.add("nodes", answer: state.monitor.nodes)
     }
 
-    /// A queue that the user has declared here is selected at once, so that the next key cannot act on another queue.
+    /// Updates the ranking of queues, and selects a queue that the user has just declared. The queue is selected before
+    /// the broker lists it, so that the next key press cannot act on another queue.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
         guard state.panel == .overview, !state.showsPast else { return [] }
         let effects = ranking.update(state.monitor, at: state.now)

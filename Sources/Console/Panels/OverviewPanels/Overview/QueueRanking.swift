@@ -13,7 +13,7 @@ struct QueueRanking: Sendable {
     /// How many of the busiest queues are requested.
     static let places = 20
     private static let minInterval: Duration = .seconds(120)
-    /// The time between two requests is at least this many times the reply time.
+    /// The pause before the next request is at least this many times as long as the broker took to answer the last one.
     private static let replyTimeFactor = 100
 
     private var byCounts: [QueueID] = []

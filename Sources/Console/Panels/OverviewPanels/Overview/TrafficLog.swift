@@ -42,7 +42,7 @@ package struct TrafficLog: Sendable {
 }
 
 extension PanelContext {
-    /// The line of one of the broker's totals, over the span that the user has chosen.
+    /// Returns a chart line for one of the broker's totals, over the time span that the user has chosen.
     func traffic(_ name: String, _ latest: Double?, _ role: ThemeRole, _ figure: @escaping (OverviewPoint) -> Double?)
         -> Plot.Line
     {

@@ -165,7 +165,7 @@ extension Form {
         }
     }
 
-    /// Publishes one message. `bodies` are the bodies that were published earlier, newest first.
+    /// The form that publishes one message. `bodies` are the bodies that were published earlier, newest first.
     package static func publish(to exchange: ObjectID, key: String, after bodies: [String] = [], at now: Duration)
         -> Form
     {

@@ -144,7 +144,7 @@ extension MessageFeed {
         return selectsGroup ? log.rows.filter { $0.group == selectedEntry.group } : [selectedEntry]
     }
 
-    /// Actions apply to the open message, or else to the marked messages, or else to the selection.
+    /// The messages that an action applies to: the one shown in full, or else the marked ones, or else the selection.
     package var targetEntries: [MessageLog.Entry] {
         log.marks.isEmpty || openMessageTopLine != nil
             ? selectedEntries : log.rows.filter { log.marks.contains($0.number) }
@@ -206,7 +206,8 @@ extension Precondition {
 }
 
 extension Form {
-    /// How many messages the form suggests for a queue with consumers, which cannot get a message while it is held.
+    /// The number of messages that the form suggests reading from a queue with consumers. It is small, because the
+    /// consumers cannot get a message while the browser holds it.
     private static let suggestedCountWithConsumers = 100
 
     /// Asks how many messages to hold.

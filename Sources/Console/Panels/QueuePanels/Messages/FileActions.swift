@@ -216,7 +216,8 @@ extension Mutation {
         return freeBytes
     }
 
-    /// If the chosen messages come from a file, extends this change to record that they were restored.
+    /// Returns this move, extended to record which of the chosen messages it has restored from their file. Returns the
+    /// move unchanged if the messages are not from a file.
     func restoring(_ choice: MessageChoice, notes: String?) -> Mutation {
         guard let path = choice.file, let order = request as? MoveOrder else { return self }
         let file = notes.map { RestoreFile(path: path, notes: $0) }

@@ -71,7 +71,7 @@ package struct MessageFeed: Sendable {
     /// The path of the file that is read; nil for any other reading.
     package var file: String? { if case .file(let path, _, _) = order { path } else { nil } }
 
-    /// Whether messages of a queue are held, or are about to be.
+    /// Whether the console holds unacked messages from a queue, or is about to.
     package var isHolding: Bool { isQueue && isActive }
 
     /// Whether the queue has more messages than were read.

@@ -70,7 +70,8 @@ final class MessageFeedWorker: Worker {
         var batchRequestedFor: Ticket?
     }
 
-    /// How often messages are passed on, and how many at once.
+    /// `pace` is the interval at which messages are posted to the console. Each post has at most `batch` messages, or
+    /// `queueBatch` if they come from a queue.
     private static let pace: Duration = .milliseconds(100)
     private static let batch = 200
     private static let queueBatch = 2_000
@@ -83,7 +84,8 @@ final class MessageFeedWorker: Worker {
     private let post: @Sendable ([PanelEffect]) -> Void
     private let contents = Mutex(Contents())
 
-    /// Reads through the context's mover, which knows the AMQP addresses, if that conforms to ``MessageReading``.
+    /// Creates a worker that reads messages through `context.mover`, which knows the AMQP addresses. If the mover does
+    /// not conform to ``MessageReading``, every attempt to read over AMQP fails.
     init(_ context: BrokerServices) {
         reader = context.mover as? any MessageReading
         post = context.post

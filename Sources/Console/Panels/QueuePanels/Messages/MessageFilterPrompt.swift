@@ -28,7 +28,7 @@ struct MessageFilterPrompt: PanelDialog {
         case .escape, .control("c"): return [.dialog(nil), show(originalFilter)]
         case .enter:
             guard let filter = try? parsedFilter.get() else { return [] }
-            // Only now search a stream or a file again from its start. Doing so after every key would be too slow.
+            // Search a stream or a file again from its start only on Enter. Doing so after every key would be too slow.
             return [.dialog(nil)] + state.filterMessages(filter, after: originalFilter)
         default:
             var prompt = self

@@ -2,7 +2,7 @@ package import WarrenMessagesModel
 
 /// The messages that the console keeps from one ``MessageFeed``, with their filter, groups, selection and marks.
 package struct MessageLog: Sendable {
-    /// A message with its number in the reading, from 0.
+    /// A message with its number. Messages are numbered from 0 in the order of their arrival.
     package struct Entry: Sendable {
         package let number: Int
         package let message: ReadMessage
@@ -21,8 +21,8 @@ package struct MessageLog: Sendable {
         package var count = 0
     }
 
-    /// Above these limits a tail and the reader of a stream forget the oldest messages. Messages that the filter hides
-    /// are forgotten first.
+    /// The most messages, and bytes, that are kept from a tail, a stream or a file. Beyond either limit the oldest
+    /// messages are discarded, starting with those that the filter hides.
     static let maxMessages = 2_000
     package static let maxBytes = 16 << 20
     /// Reading pauses once this many messages, or bytes, are listed from the selection onwards.
@@ -57,7 +57,7 @@ package struct MessageLog: Sendable {
 
     package var selected: Entry? { rows.indices.contains(cursor) ? rows[cursor] : nil }
 
-    /// The place in ``groups`` of the selected message's group.
+    /// The index in ``groups`` of the selected message's group.
     var groupCursor: Int? { selected.flatMap { entry in groups.firstIndex { $0.label == entry.group } } }
 
     /// All kept messages, oldest first, including those that the filter hides.

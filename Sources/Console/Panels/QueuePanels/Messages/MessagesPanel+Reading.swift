@@ -5,21 +5,23 @@ import WarrenMonitor
 package import WarrenPanelKit
 import WarrenTerminal
 
-/// Beginning the reading of a queue, a tail or a stream.
+/// Starting and stopping a reading: a session that gets messages from a queue, a stream, a file or an exchange's tail.
 extension PanelContext {
     package var feed: MessageFeed? { self[MessagesPanel.self].feed }
 
     /// Whether the Messages panel shows one message instead of the list.
     var isMessageOpen: Bool { feed?.openMessageTopLine != nil }
 
-    /// Replaces the reading and opens the Messages panel. The filter is kept if the same object is read again.
+    /// Opens the Messages panel with a new, empty ``MessageFeed`` for `order`. The message filter is kept if the same
+    /// queue, stream or exchange is read again.
     func showReading(_ order: ReadOrder, _ ticket: Ticket) -> [PanelEffect] {
         let filter = feed?.order.target == order.target ? feed?.log.filter : nil
         let newFeed = MessageFeed(order, ticket, filter: filter ?? MessageSelection(), at: now)
         return [MessagesPanel.change { $0.feed = newFeed }, .show(.messages)]
     }
 
-    /// Begins a tail, after a confirmation if it changes routing.
+    /// Starts tailing an exchange. It asks for confirmation first if the tail includes unroutable messages, because
+    /// publishers then no longer get those back.
     func tail(_ order: TailOrder) -> [PanelEffect] {
         let mutation = Mutation.tail(order, newTicket)
         return [order.takesUnroutable ? .confirm(mutation) : .send(mutation)]
@@ -31,13 +33,14 @@ extension PanelContext {
         ]
     }
 
-    /// Ends the reading; its messages stay on the screen.
+    /// Stops reading messages. Those that were already received stay on the screen.
     package func stopReading() -> [PanelEffect] {
         guard let feed, feed.isActive else { return [] }
         return [MessagesPanel.change { $0.feed?.phase = .stopped }, .read(.stop(feed.ticket))]
     }
 
-    /// Starts an ended reading again: a new tail, a queue from its front, or a stream after the latest message.
+    /// Starts reading again after a stop. A tail starts anew, a queue or a file is read from its beginning, and a
+    /// stream continues after the latest message that was received.
     func readAgain() -> [PanelEffect] {
         guard let oldFeed = feed else { return [] }
         switch oldFeed.order {
@@ -69,7 +72,7 @@ extension PanelContext {
 }
 
 extension MessageFeed {
-    /// Makes the `run` closure of an action that only changes the reading.
+    /// Returns the `run` closure for an action that only applies `change` to the panel's ``MessageFeed``.
     static func changing(_ change: @escaping @Sendable (inout MessageFeed) -> Void)
         -> @Sendable (any PanelContext) -> [PanelEffect]
     {

@@ -32,8 +32,9 @@ extension Action {
 }
 
 extension Mutation {
-    /// Moves, copies, saves, restores or drops messages in the background. `holder` identifies the reading that holds
-    /// the order's messages unacked. `summary` is the first sentence of the confirmation.
+    /// Moves, copies, saves, restores or drops messages in the background. If the message browser already holds these
+    /// messages unacked, `holder` is the ticket of its ``MessageFeed``. `summary` is the first sentence of the
+    /// confirmation.
     package static func move(_ order: MoveOrder, heldBy holder: Ticket? = nil, summary: String? = nil) -> Mutation {
         let (verb, inProgress) = order.verbs
         return Mutation(

@@ -12,9 +12,9 @@ extension Form {
     private enum MoveMode: String, CaseIterable { case move, copy }
     private enum AfterSaving: String, CaseIterable { case keep = "keep them", remove = "remove them" }
 
-    /// Moves or copies the messages of a queue: to a queue, through an exchange, or back to where they failed.
-    /// `sendsBack` preselects the last of these. Sending back starts by reading the queue, and `ticket` identifies that
-    /// reading.
+    /// The form that moves or copies a queue's messages: to a queue, through an exchange, or back to where they failed.
+    /// `sendsBack` preselects the last of these. Sending back first reads the messages into a ``MessageFeed``, which
+    /// gets `ticket` as its identifier.
     package static func move(from queue: QueueID, sendsBack: Bool, copies: String?, _ ticket: Ticket, at now: Duration)
         -> Form
     {
@@ -55,7 +55,7 @@ extension Form {
                 .choice(.mode, choice.holder == nil ? [.copy] : MoveMode.allCases)
             ] + safetyField(choice.holder == nil ? nil : copies), at: now
         ) { fields throws(Problem) in
-            // Only an edited message, or a copy of one that is not held, may go to the queue that it came from.
+            // A message that is held from a queue may not be sent to that same queue, unless its body was edited.
             let forbiddenTarget = body == nil && choice.holder != nil ? choice.from : nil
             let target = try target(fields, from: forbiddenTarget)
             var order = choice.order(to: target, keeps: fields[.mode].chosen(MoveMode.self) != .move, body: body)

@@ -13,7 +13,7 @@ package struct QueueCopy: Hashable, Sendable {
 
     /// The approximate size of a message's line in the file, without the body.
     static let lineOverheadBytes = 200
-    /// How long the statistics may take to show that the queue is empty.
+    /// The maximum time to wait for the broker's statistics to show that the queue is empty.
     private static let statisticsTimeout: Duration = .seconds(20)
     /// How often the queue's count is read during that time.
     private static let pollInterval: Duration = .milliseconds(250)
@@ -21,7 +21,7 @@ package struct QueueCopy: Hashable, Sendable {
 
     package let queue: QueueID
     package let path: String
-    /// See ``RestoreFile/notes``.
+    /// The directory in which restores of the file are recorded. See ``RestoreFile/notes``.
     package let notes: String
 
     /// Publishes the messages to their queue again.
@@ -101,7 +101,8 @@ package struct QueueCopy: Hashable, Sendable {
         return deletion
     }
 
-    /// If the queue is not deleted, the tally's `problem` says why.
+    /// Moves the ready messages into the file, and then deletes the queue if it is empty. If the queue is not deleted,
+    /// the returned tally's `problem` says why.
     private func moveAndDelete(_ context: BrokerServices) async throws(EndpointError) -> MoveTally {
         var tally = try await context.move(order)
         do throws(EndpointError) {
@@ -190,7 +191,8 @@ extension Mutation {
         return mutation
     }
 
-    /// Adds the switch "keep a copy"; `keeping` makes the change that runs if the switch is on.
+    /// Adds the option "keep a copy" to this mutation's confirmation, unless `copy` is nil. `keeping` builds the
+    /// mutation that runs instead of this one if the user turns the option on.
     func offeringCopy(_ copy: QueueCopy?, _ keeping: @escaping @Sendable (QueueCopy, Mutation) -> Mutation) -> Mutation
     {
         guard let copy else { return self }

@@ -7,7 +7,7 @@ import WarrenPanelKit
 /// message names its own origin, so the messages are read and held first, and the confirmation then lists their
 /// destinations.
 package struct SendBack: Sendable {
-    /// The user's order, with the whole queue as its source.
+    /// The move that the user asked for. Its source is still the whole queue, not a list of messages.
     package let order: MoveOrder
     package var hasOfferedMove = false
     /// The status message about the move, which is shown again once the other messages are back in their queue.

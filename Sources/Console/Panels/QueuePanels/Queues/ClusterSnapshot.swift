@@ -4,11 +4,11 @@ import WarrenMonitor
 
 /// The state of a cluster, read for the confirmation before a fault is injected or leaders are rebalanced.
 package struct ClusterSnapshot: Hashable, Sendable {
-    /// Maximum number of queues read: a page of the largest size.
+    /// The maximum number of queues in a snapshot. It equals the largest page that one request can return.
     static let queueLimit = EndpointCapabilities.largestPage
 
     package var queues: [QueueInfo]
-    /// The number of all queues.
+    /// The total number of queues on the broker, which may be more than `queues` holds.
     var queueCount: Int
     package var nodes: [ClusterNode]
     package var links: [FaultState.Link] = []

@@ -63,7 +63,8 @@ extension PanelContext {
 }
 
 extension Mutation {
-    /// Carries out a ``Conversion/order(for:safetyCopies:)``. It counts as a move, and shows its progress as one.
+    /// Converts a classic queue to a quorum queue. `order` comes from ``Conversion/order(for:safetyCopies:)``. The
+    /// console treats the conversion as a move of messages, and shows its progress in the same way.
     package static func convert(_ order: MoveOrder) -> Mutation {
         let move = Mutation.move(order)
         var conversion = Mutation(

@@ -10,7 +10,7 @@ import WarrenTerminal
 /// The notes that the queue list shows when it is built from the message counts of all queues, instead of from their
 /// full statistics.
 extension CountedQueues {
-    /// From this width on, the border of the list has room for a long node name.
+    /// The minimum panel width, in columns, at which the list's border has room for a long node name.
     private static let wideColumns = 140
     /// Figures that are older than this many polling intervals are shown as a warning.
     private static let intervalsUntilOld = 3
@@ -58,7 +58,7 @@ extension QueueCounts.Missing {
 }
 
 extension MonitorState {
-    /// Whether only the counts of a listed queue are known.
+    /// Whether only the message counts of a listed queue are known, because its full statistics were not fetched yet.
     package func hasOnlyCounts(of id: QueueID) -> Bool {
         guard let counted else { return false }
         return counted.readAt[id] == nil

@@ -23,7 +23,8 @@ enum LinkConsumers {
         return lines
     }
 
-    /// Adds the links to the request for the open queue, if the queue has any and the broker lists them.
+    /// Extends `target`, the request for a queue's detail, so that it also fetches the queue's AMQP 1.0 links. Returns
+    /// `target` unchanged if the queue has no links, or the broker cannot list them.
     static func request(_ target: DetailTarget, _ id: QueueID, _ monitor: MonitorState) -> DetailTarget {
         guard let queue = monitor.queue.value, queue.id == id, monitor.capabilities?.listsSessions == true,
             let consumers = queue.consumerDetails, consumers.contains(where: \.isLink)

@@ -51,7 +51,8 @@ extension Action {
 private enum QueueChange: String {
     case purge, delete
 
-    /// The change with the switch "keep a copy", if `copy` is given.
+    /// Returns the purge or deletion of a queue. If `copy` is given, its confirmation offers to keep a copy of the
+    /// messages.
     func mutation(_ id: QueueID, offering copy: QueueCopy? = nil) -> Mutation {
         self == .purge ? .purgeQueue(id, copy: copy) : .deleteQueue(id, ifEmpty: false, ifUnused: false, copy: copy)
     }
@@ -68,7 +69,7 @@ extension PanelContext {
         Action.purgeChecks.lazy.compactMap { $0.refusal(queue, self) }.first
     }
 
-    /// Asks before a change of the marked queues, or else of the selected one.
+    /// Asks the user to confirm purging or deleting the marked queues, or the selected queue if none are marked.
     fileprivate func askToChangeQueues(_ change: QueueChange, _ checks: [QueueCheck]) -> [PanelEffect] {
         guard actsOnMarks else {
             return act(on: targetQueue) {
@@ -122,7 +123,8 @@ extension PanelContext {
         return uncheckedCount > 0 ? "\(uncheckedCount.counting("queue")) not checked yet" : nil
     }
 
-    /// The same changes with a copy of each queue; nil if copies are not allowed, or if a stream is among the queues.
+    /// The variant of the bulk purge or deletion that first saves each queue's messages to a file. Nil if such copies
+    /// are not allowed, or if one of the queues is a stream.
     private func keepingCopies(_ change: QueueChange, _ queues: [QueueInfo], refusalSentences: [String]) -> BulkDialog
         .Variant?
     {

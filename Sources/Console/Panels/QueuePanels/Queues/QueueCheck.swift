@@ -30,8 +30,8 @@ struct QueueCheck: Sendable {
 
     static let notProtected = QueueCheck { queue, _ in queue.deletionRefusal }
 
-    /// Checks both the queue's state and the list of nodes, because either may be out of date. A drained node counts as
-    /// down, because it has stopped its members.
+    /// Requires that a majority of the queue's members is up. It checks both the queue's state and the list of nodes,
+    /// because either may be out of date. A drained node counts as down, because it has stopped its members.
     static let hasMajority = QueueCheck { queue, state in
         let downNodes = (state.monitor.nodes.value ?? []).filter { $0.running == false || $0.beingDrained == true }.map(
             \.name)
@@ -47,7 +47,7 @@ struct QueueCheck: Sendable {
         return node?.running == false ? "its node \(queue.node ?? "") is down" : nil
     }
 
-    /// `reason` tells why the action does not work on a stream.
+    /// A check that refuses streams. `reason` tells the user why the action does not work on a stream.
     static func noStream(_ reason: String) -> QueueCheck { QueueCheck { queue, _ in queue.isStream ? reason : nil } }
 }
 

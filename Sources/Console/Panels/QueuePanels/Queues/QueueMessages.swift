@@ -10,7 +10,8 @@ import WarrenTopology
 struct QueueMessages {
     private(set) var lines: [ObjectDetail.Line] = []
 
-    /// A small screen shows only four lines, so the figures that are not already in the queue's summary come first.
+    /// Builds the lines of the pane. A small screen shows only four of them, so the figures that are not already in the
+    /// queue's summary come first.
     init(_ queue: QueueInfo, _ endpoint: EndpointCapabilities?) {
         // LavinMQ accepts the type "quorum", and otherwise ignores it.
         if queue.type == .quorum, endpoint?.product != .lavinMQ {

@@ -11,7 +11,8 @@ package struct QueueOutlook: Sendable {
     /// The seconds until the queue is empty or, if ``netRate`` is positive, until it reaches its length limit. Nil
     /// without a steady trend.
     private(set) var seconds: Double?
-    /// Whether the backlog has changed in one direction all the time.
+    /// Whether the backlog has been growing steadily or draining steadily. Always false for a queue that gets no
+    /// forecast, such as a stream.
     private(set) var isSteady = false
     private let isFull: Bool
 
@@ -29,10 +30,10 @@ package struct QueueOutlook: Sendable {
 
     private var isGrowing: Bool { (netRate ?? 0) > 0 }
 
-    /// The change in a minute: "+131", "-2", "0".
+    /// The change in the number of ready messages per minute, as text: "+131", "-2" or "0".
     package var netText: String { netRate?.asGrowth ?? Figures.notProvided }
 
-    /// "full in 2m", "empty in 16m", "full", or nothing.
+    /// The forecast as text, such as "full in 2m", "empty in 16m" or "full". Empty if there is no forecast.
     package var text: String {
         if isFull { return "full" }
         guard let seconds else { return "" }

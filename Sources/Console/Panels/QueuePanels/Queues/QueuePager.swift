@@ -153,7 +153,7 @@ struct QueuePager: ListArranger {
     }
 }
 
-/// The filter of the queues, of which the broker applies a part.
+/// The filter of the queue list. The broker matches the queue names where it can, and the console applies the rest.
 extension Filter<QueueInfo> {
     /// - Throws: If the text is not a valid filter of queues.
     init(_ text: String) throws(FilterError) {

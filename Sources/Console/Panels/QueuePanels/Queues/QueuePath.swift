@@ -6,12 +6,14 @@ import WarrenTopology
 
 /// Where the messages of a queue come from, and where its dead letters go.
 struct QueuePath: Sendable {
-    /// A path needs every queue and binding of the vhost. With more queues than this, that costs too much to read.
+    /// The maximum number of queues on a broker for which paths are shown. Finding a path reads every queue and binding
+    /// of the vhost, which costs too much on a larger broker.
     static let maxQueues = 2_000
     static let interval = Duration.seconds(60)
     fileprivate static let maxDepth = 4
     fileprivate static let maxBranches = 12
-    /// Beyond the first level, fewer branches are shown.
+    /// The maximum number of branches that are shown at each level after the first. The first level shows
+    /// `maxBranches`.
     private static let maxNestedBranches = 3
 
     private static func branchLimit(atDepth depth: Int) -> Int { depth == 0 ? maxBranches : maxNestedBranches }

@@ -22,7 +22,7 @@ package final class QueueRow: Sendable {
     /// When the newest figures were read.
     package let seenAt: Duration
     let backlogTrend: BacklogTrend?
-    /// Whether its count is from before a purge.
+    /// Whether the queue was purged, but the broker still reports the message count from before the purge.
     package let isPurgePending: Bool
 
     /// The retry and dead-letter queues that are folded into this row; nil if there are none.
@@ -100,7 +100,8 @@ package final class QueueContext {
     package let history: History
     let listedAt: Duration
     let pendingPurges: Set<QueueID>
-    /// When each row was read by itself; nil unless the list was made from counts.
+    /// When each queue's full statistics were last fetched. Nil unless the broker has so many queues that the list is
+    /// built from their message counts alone.
     package let readAt: [QueueID: Duration]?
     package let log: ProblemLog
     package let problems: ShownProblems

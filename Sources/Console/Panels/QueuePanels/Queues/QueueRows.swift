@@ -14,7 +14,7 @@ private struct QueueColumn {
     let sortField: QueueSortField?
     /// The key by which the console sorts the column, if it needs the queue's history.
     let historySort: QueueHistorySort?
-    /// The same column, with what the diagnosis adds to its cells.
+    /// The column as the list shows it: `plain`, plus the warning marks and colours for the queue's problems.
     let shown: Column<QueueRow>
 
     init(
@@ -187,7 +187,8 @@ enum QueueRows {
 
     private static let unackedWidth = 8
 
-    /// If a count with its limit does not fit, only the count is kept.
+    /// Shortens a text of the form "count/limit" to the count alone if it is too wide for the UNACK column. A trailing
+    /// "!" is kept.
     private static func fitted(_ text: String) -> String {
         guard text.utf8.count > unackedWidth, TextWidth.of(text) > unackedWidth, let slash = text.firstIndex(of: "/")
         else { return text }

@@ -25,7 +25,8 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
     package var move: MoveUnderWay?
     /// Whether retry and dead-letter queues are shown in the row of their work queue.
     var isFolded = false
-    /// The path of the open queue, and when it was requested. Its lines are nil until they arrive.
+    /// The ``QueuePath`` of the queue in the detail view, and when it was requested. `lines` is nil until the response
+    /// arrives.
     var path: (queue: QueueID, askedAt: Duration, lines: Result<[ObjectDetail.Line], EndpointError>?)?
     /// The queue whose detail was last requested.
     private var requestedQueue: QueueID?
@@ -35,7 +36,7 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
     package static func freshness(_ state: any PanelContext) -> Freshness {
         let monitor = state.monitor
         guard let openQueue = state.queues.opened else { return Freshness(monitor.queues) }
-        // Until the open queue has been read by itself, its row in the list is shown.
+        // The detail view shows the queue's row from the list until the request for that single queue is answered.
         let isRead = monitor.queue.value?.id == openQueue.id
         var freshness = isRead ? Freshness(monitor.queue) : Freshness(monitor.queues)
         freshness.error = monitor.queue.error
@@ -72,7 +73,8 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
         QueueDetailView.draw(ref, state, &canvas)
     }
 
-    /// Requests the selected queue by itself once the selection stops moving. Only that response lists its consumers.
+    /// Requests the selected queue individually once the selection stops moving, because the list of queues does not
+    /// include consumers.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
         let wantedQueue = state.queueToRead
         let isResting = wantedQueue == nil || state.isSelectionResting

@@ -70,7 +70,7 @@ extension RowDescription {
         return "The \(names) rate\(directions.count == 1 ? " does" : "s do") not include \(uncountedTraffic)."
     }
 
-    /// A backlog that changes by fewer messages per second is not described as growing or draining.
+    /// The minimum rate, in messages per second, at which a backlog is described as growing or draining.
     private static let minTrendRate = 0.5
 
     /// Describes a backlog that grows or drains steadily; nil for any other.

@@ -22,12 +22,13 @@ extension PanelContext {
     /// The description of ``knownQueue``.
     var targetWords: RowDescription? { targetRow.map { RowDescription($0, replicas: replicas(of: $0.id)) } }
 
-    /// What the members of a quorum queue report; empty unless the queue is open.
+    /// The status that each member of a quorum queue reports. Empty unless the queue's detail view is open.
     private func replicas(of id: QueueID) -> [ReplicaStatus] {
         monitor.detail.value.flatMap { $0.target == .quorumQueue(id) ? $0.replicas : nil } ?? []
     }
 
-    /// The queue whose consumers the screen needs.
+    /// The selected queue or stream. It is requested individually, because the list of queues does not include
+    /// consumers.
     var queueToRead: QueueID? { targetQueue ?? targetStream }
 
     /// The rows of the Queues panel that are on the screen.
@@ -65,7 +66,8 @@ extension QueueInfo {
 }
 
 extension PanelContext {
-    /// The queues with problems, from all pages; nil unless "only problems" is on and the list is made from counts.
+    /// The queues with problems, from all pages. Nil unless "only problems" is on and the broker has so many queues
+    /// that the list is built from their message counts alone.
     var troubledQueues: Page<QueueInfo>? {
         guard queues.problemsOnly, let counted = monitor.counted, let page = monitor.queues.value else { return nil }
         let loadedByID = Dictionary((counted.offPage + page.items).map { ($0.id, $0) }) { $1 }

@@ -33,7 +33,7 @@ package struct StreamsPanel: ListPanel, BackgroundPanel {
             consumers: selectedQueue?.id == ref.id ? selectedQueue?.consumerDetails : nil, state)
     }
 
-    /// Looks for the first offset while a stream that has messages is open.
+    /// Requests a stream's first offset from time to time while its detail view is open, unless the stream is empty.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
         guard state.list.opened != nil, let id = state.targetStream, state.monitor.stream(id)?.queue.messages ?? 0 > 0
         else { return [] }

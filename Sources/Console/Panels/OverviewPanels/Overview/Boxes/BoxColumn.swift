@@ -5,8 +5,8 @@ import WarrenTerminal
 /// A column of a small table in a box. Unlike the tables of panels, it is neither sorted nor scrolled sideways.
 struct BoxColumn<Item> {
     private static var gap: Int { 2 }
-    /// The width of one numeric column with its gap. `mainFigures` is the total width of the numeric columns that take
-    /// priority over the vhost column.
+    /// `oneFigure` is the width of one numeric column with its gap. `mainFigures` is the total width of the numeric
+    /// columns that take priority over the vhost column.
     private static var oneFigure: Int { 7 }
     private static var mainFigures: Int { 39 }
     private static var vhostWidths: ClosedRange<Int> { 5...20 }
@@ -57,12 +57,13 @@ struct BoxColumn<Item> {
         let longestName = max(4, names.widest(\.text))
         let vhostRoom = width - longestName - mainFigures - 1
         let wholeVhostWidth = min(max(vhosts.widest { $0 }, vhostWidths.lowerBound), vhostWidths.upperBound)
-        // Without room for the whole vhost, it is shown only if the names do not tell the rows apart.
+        // If the vhost column does not fit in full, show it only when two rows have the same name.
         let needsVhost = Set(names.map(\.text)).count < names.count
         let vhosts = wholeVhostWidth <= vhostRoom || needsVhost ? vhosts : []
         let vhostWidth = min(wholeVhostWidth, max(vhostRoom, vhostWidths.lowerBound))
         let nameColumn = vhosts.isEmpty ? 0 : vhostWidth + 1
-        // The name may take all the room except that of one figure. Without `keepsNames` it gets only about half.
+        // With `keepsNames`, names may take the whole width except for one numeric column. Otherwise they get about
+        // half.
         let nameRoom = keepsNames ? width - nameColumn - oneFigure : max(12, width / 2)
         let columns = fitting(allColumns, to: items, in: width - nameColumn - min(longestName, nameRoom))
         let widthBesideColumns = columns.reduce(width - nameColumn) { $0 - $1.width - gap }

@@ -14,7 +14,8 @@ struct ExchangesBox: BoxView {
     /// The width of a rate including the space before it, and the width of the arrow before a queue.
     private static let rateWidth = 7
     private static let arrowWidth = 4
-    /// A routing key that is cut to fewer cells is no longer recognisable.
+    /// The minimum width to which routing keys are truncated. Shorter fragments would not be recognisable, so the keys
+    /// are then left out.
     private static let minKeyWidth = 12
 
     private let state: any PanelContext

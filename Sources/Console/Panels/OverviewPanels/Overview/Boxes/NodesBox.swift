@@ -12,9 +12,9 @@ import WarrenTerminal
 struct NodesBox: BoxView {
     /// The minimum width of a node when several are shown side by side.
     private static let minWidth = 22
-    /// From this width on, a node's line has labels and whole sentences.
+    /// The minimum width, in columns, at which a node's line has labels and whole sentences.
     private static let wideWidth = 60
-    /// A longer meter would show no more than one of this width.
+    /// The maximum width of the memory meter, in columns. A wider meter would not be more informative.
     private static let maxMeterWidth = 30
 
     private let state: any PanelContext
@@ -131,7 +131,7 @@ struct NodesBox: BoxView {
         }
     }
 
-    /// The memory, then the other figures, the most important first.
+    /// The texts that follow a node's memory meter: its memory use first, and then the others in order of importance.
     private func facts(_ node: NodeInfo, _ context: NodeContext, isWide: Bool) -> [String] {
         let limit = isWide ? node.memLimit.map { " / " + Figures.bytes($0) } : nil
         let roles = context.roles(of: node.name)
