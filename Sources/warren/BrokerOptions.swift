@@ -87,8 +87,8 @@ struct BrokerOptions: ParsableArguments {
         return ports
     }
 
-    /// The first option that differs from its default. Of the TLS options, the certificate stands for those that
-    /// require it.
+    /// The name of the first option that differs from its default; nil if none does. Most TLS options are not checked
+    /// individually, because they cannot be given without `--tls-certificate`.
     var firstGivenOption: String? {
         get throws {
             let defaults = try Self.parse([])

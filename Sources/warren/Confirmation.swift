@@ -1,7 +1,7 @@
 import Foundation
 import WarrenConfig
 
-/// The question before a command changes a broker.
+/// Asks the user for confirmation before a command changes a broker.
 enum Confirmation {
     /// Asks for confirmation at the terminal. If `name` is given, the user must type it instead of "y".
     ///

@@ -73,7 +73,8 @@ extension MessagesCommand {
             }
         }
 
-        /// Prints the plans. No queue is converted unless all can be.
+        /// Reads and prints the conversion plan of each queue. Throws if any queue cannot be converted, so that none
+        /// is.
         private func printPlans(_ ids: [QueueID], at endpoint: RemoteEndpoint) async throws -> [ConversionPlan] {
             var plans: [ConversionPlan] = []
             for (id, plan) in zip(ids, try await ConversionPlan.read(ids, at: endpoint)) {
@@ -99,8 +100,9 @@ extension MessagesCommand {
             return plans
         }
 
-        /// Asks whether the retries of readdressed messages may be lost; `--yes` does not answer this question. Returns
-        /// false if the plan readdresses no messages.
+        /// Asks the user to accept that retries may be lost for messages that cannot keep their exchange or routing
+        /// key. Returns false if the plan has no such messages. Throws if the user declines or gave `--yes`, which does
+        /// not cover this risk.
         private func confirmsReaddressing(_ plan: ConversionPlan) throws -> Bool {
             guard plan.readdressesMessages else { return false }
             let name = plan.names.queue.name

@@ -107,8 +107,8 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
     /// How long the last confirmed messages may take to arrive on a busy machine.
     private static let maxDelivery = Duration.seconds(120)
 
-    /// Runs the story, and counts the messages once all have had time to arrive. A signal cancels it cleanly, so that
-    /// the caller can remove the cluster's directory.
+    /// Runs the demo's script (`DemoStory`), and counts the messages once all have had time to arrive. A signal cancels
+    /// the script cleanly, so that the caller can remove the cluster's directory.
     private func tellStory(on broker: ConsoleBroker, _ workload: DemoWorkload) async throws {
         if display.record != nil {
             throw Failure("--record requires a terminal; without one, use 'warren record'", .usage)

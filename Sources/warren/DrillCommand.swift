@@ -55,8 +55,8 @@ struct DrillCommand: Subcommand {
             "warren drill run --uri amqp://localhost": "all drills on that broker, without crashes",
         ])
 
-        /// The names are checked in `run`, not while parsing, where the value of an unknown option would be reported as
-        /// an unknown drill.
+        /// The names are checked in `run` rather than during parsing. Otherwise the value of an unknown option would be
+        /// reported as an unknown drill.
         @Argument(
             help: ArgumentHelp("The drills to run; see 'warren drill list'.", valueName: "name"),
             completion: .list(Drill.allCases.map(\.rawValue)))

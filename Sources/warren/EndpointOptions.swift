@@ -104,12 +104,13 @@ struct EndpointOptions: ParsableArguments {
         return try adding([Self.localBroker])
     }
 
-    /// The advice for a user who may have meant a bare word as a broker.
+    /// The hint for a word that is not an address, in case the user meant it as a host name or a context name.
     static func advice(_ word: String) -> String {
         "For a host with this name, use \(word):15672. For a context, use --context \(word)."
     }
 
-    /// The broker to connect to; nil if none is given. Opens its tunnel, and may ask at the terminal.
+    /// The broker to connect to; nil if the options name none. This opens the broker's tunnel if it has one, and may
+    /// prompt for a login at the terminal.
     func target() async throws -> RemoteTarget? {
         guard namesBroker else { return nil }
         do {

@@ -2,7 +2,7 @@ import ArgumentParser
 
 /// The exit codes of the program.
 enum ExitStatus: Int32 {
-    /// The answer is no: findings, or a drill that failed.
+    /// The command ran, but its result is negative. For example, an audit has findings or a drill failed.
     case no = 1
     /// The command line is wrong, or names a vhost, a queue or a file that cannot be used.
     case usage = 2

@@ -1,10 +1,11 @@
 import ArgumentParser
 
-/// What a command's `--help` has besides the parser's own text.
+/// Adjustments to the `--help` text that ArgumentParser generates for a command: examples to add and options to hide.
 struct HelpPage {
-    /// Whole command lines, each with what it does.
+    /// The examples. Each key is a complete command line, and its value says what that command does.
     let examples: KeyValuePairs<String, String>
-    /// Options of a shared group that mean nothing to this command. They are accepted, so that old command lines work.
+    /// Options from a shared option group that have no effect on this command. They are hidden from its help, but still
+    /// accepted so that existing scripts keep working.
     var unusedOptions: [String] = []
 
     /// The options that are unused unless a command connects over AMQP or reads Prometheus metrics.

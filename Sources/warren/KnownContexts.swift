@@ -21,7 +21,8 @@ struct KnownContexts {
         labels = ((try? file.get().contexts) ?? []).map(ContextLabel.init)
     }
 
-    /// Adds the broker that the console starts on, and returns it with the names of the others.
+    /// Adds the broker that the console starts on to the list of contexts. Returns a copy of that broker whose settings
+    /// include the whole list.
     mutating func add(first broker: ConsoleBroker) -> ConsoleBroker {
         var broker = broker
         let address = broker.endpoints[0].address
@@ -45,7 +46,7 @@ struct KnownContexts {
         return settings
     }
 
-    /// Opens a context without the terminal.
+    /// Opens the broker of a context. It never prompts for a login, because the console is using the terminal.
     @Sendable func open(_ name: String, login: Login?) async throws -> ConsoleBroker {
         // Reload the file if the context was unknown at the start, because the user has since added it in the console.
         let knownContext = try? file.get().context(named: name)

@@ -89,7 +89,7 @@ struct MessagesCommand: Subcommand {
             let (options, names) = try options.splittingOperands(words, ["FILE"], more: 1)
             let file = try StandardStream.path(toRead: names[0])
             let queue = names.dropFirst().first
-            // Standard input has other messages each time, so there is no earlier restore to resume.
+            // Standard input may hold different messages on each run, so never resume an earlier restore from it.
             let fromLine = fromLine ?? (names[0] == StandardStream.name ? 1 : nil)
             let savedFrom = try sourceQueue(ofFile: file, atLine: fromLine ?? 1)
             // Accept messages that were saved from different virtual hosts only if the user names both the queue and
@@ -181,7 +181,7 @@ struct MessagesCommand: Subcommand {
         }
     }
 
-    /// The broker, and what the user allows there.
+    /// The options that name the broker and say what the user permits, such as skipping the confirmation.
     struct Consent: ParsableArguments {
         @Flag(help: "Do not ask for confirmation.") var yes = false
         @Flag(help: "Keep no safety copy of messages that the broker could drop.") var noCopy = false
@@ -304,8 +304,8 @@ struct MessagesCommand: Subcommand {
             }
         }
 
-        /// Says what will happen, and asks unless `--yes` was given. With `--yes`, only an order with warnings is
-        /// described.
+        /// Prints what the move will do, and asks for confirmation. With `--yes` it does not ask, and prints the
+        /// description only if there are warnings.
         private func confirm(_ plan: MovePlan, place: String, adding extraLines: [String] = []) async throws {
             let notice = MoveNotice(plan)
             let order = plan.order
@@ -323,8 +323,9 @@ struct MessagesCommand: Subcommand {
                 typing: notice.risksLoss ? order.from.name : nil, orFailWith: "no message was moved")
         }
 
-        /// Sends dead letters back. Their destinations are in their headers, so they are read before the last
-        /// confirmation. If requeueing them could drop them, all confirmations and checks come first instead.
+        /// Sends dead letters back to the queues in which they failed. Those queues are named in the message headers,
+        /// so the messages are normally read before the user gives the final confirmation. But if requeueing them after
+        /// a "no" could drop them, all checks and confirmations happen before anything is read.
         private func sendBack(_ order: MoveOrder, by mover: MessageMover, at endpoint: RemoteEndpoint, place: String)
             async throws -> MoveTally
         {

@@ -17,7 +17,7 @@ struct Operands {
         let hasClearAddress = words.prefix(1).contains(where: Self.isAddress)
         let mayBeginWithAddress = hasSpareWord || hasClearAddress
         let beginsWithAddress = !remote.namesBroker && mayBeginWithAddress
-        // Words that the command cannot take as its own arguments are addresses.
+        // Any words beyond the maximum number of the command's own arguments must be addresses.
         let addressCount = max(words.count - names.count - more, beginsWithAddress ? 1 : 0)
         self.remote = try remote.adding(Array(words.prefix(addressCount)), for: use)
         values = Array(words.dropFirst(addressCount))

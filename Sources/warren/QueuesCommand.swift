@@ -11,7 +11,7 @@ import WarrenPanelKit
 import WarrenQueuePanels
 import WarrenRemote
 
-/// `warren queues`: the everyday keys of the console, for scripts.
+/// `warren queues`: lists, declares and purges queues, so that scripts can do the console's most common tasks.
 struct QueuesCommand: Subcommand {
     static let configuration = CommandConfiguration(
         commandName: "queues", abstract: "List, declare or purge queues.",

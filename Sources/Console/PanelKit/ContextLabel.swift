@@ -11,7 +11,8 @@ package struct ContextLabel: Hashable, Sendable {
     package var address: String
     /// The colour that marks the name.
     package var color: ContextColor?
-    /// Whether the configuration names it. Otherwise it is the embedded broker, or that of `--connect`.
+    /// Whether this context comes from the configuration file. If not, it is the embedded broker or the one that was
+    /// given on the command line.
     package var isConfigured = false
     /// Whether the configuration makes this context read-only.
     package var isReadOnly = false
@@ -75,7 +76,7 @@ extension EndpointError {
     package static let passwordMissing = notBegun(
         "the login", reason: "no password is saved; Warren asks for it when you open the context")
 
-    /// Whether password or token could not be read, or the broker refuses them.
+    /// Whether the login failed, because the password or token could not be read or the broker refused it.
     package var isAboutLogin: Bool {
         switch self {
         case .notBegun, .unauthorized: true

@@ -53,7 +53,8 @@ package protocol Panel: Sendable {
 
     /// The object that actions apply to.
     static func target(_ state: any PanelContext) -> ObjectRef?
-    /// Why an action does not fit the selection; nil if it does. By default any target is enough.
+    /// Why an action cannot be applied to the selection; nil if it can. By default, an action that needs a selection is
+    /// refused only if nothing is selected.
     static func refusal(of action: Action, _ state: any PanelContext) -> String?
     /// Handles a mouse click inside the panel. Returns nil to have the click handled as in any list.
     mutating func click(column: Int, row: Int, _ state: any PanelContext) -> [PanelEffect]?

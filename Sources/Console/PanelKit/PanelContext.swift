@@ -9,7 +9,7 @@ package import WarrenTerminal
 package protocol PanelContext: Sendable {
     // MARK: The broker
 
-    /// What the monitor knew at the time on the screen.
+    /// The broker's data that the screen shows. While the user views the past, this is an earlier state.
     @_borrowed var monitor: MonitorState { get }
     /// The newest state of the monitor, also while the screen shows an earlier one.
     var liveMonitor: MonitorState { get }
@@ -24,7 +24,7 @@ package protocol PanelContext: Sendable {
 
     // MARK: Time
 
-    /// The monitor's time.
+    /// The current time on the monitor's clock.
     var now: Duration { get }
     /// The time of the data on the screen: now, or an earlier time while the user views the past.
     var viewedAt: Duration { get }
@@ -48,9 +48,9 @@ package protocol PanelContext: Sendable {
     var coveredRows: Int { get }
     /// The panel that was open before this one.
     var lastPanel: PanelID? { get }
-    /// What the terminal can draw besides letters.
+    /// The graphical characters that the terminal supports for charts and borders.
     var glyphs: GlyphSet { get }
-    /// Whether this is a snapshot to print, without keys and selection.
+    /// Whether the panel is rendered for `warren snapshot` or similar output, which shows no key hints or selection.
     var isSnapshot: Bool { get }
     var dialog: (any Dialog)? { get }
     /// The filter that is being typed; nil if none is.
@@ -67,7 +67,7 @@ package protocol PanelContext: Sendable {
 
     /// The list of a panel; empty for a panel that is not a list.
     subscript(panel: PanelID) -> ObjectList { get }
-    /// The own state of a panel.
+    /// The state that the panel of this type keeps for itself.
     subscript<Own: Panel>(type: Own.Type) -> Own { get }
     /// A copy of the console in which one panel has a different state, such as the state that the panel is about to
     /// return.
@@ -102,7 +102,8 @@ extension PanelContext {
     /// Whether the broker runs in this process, so that quitting ends it.
     package var isEmbedded: Bool { broker.isEmbedded || monitor.capabilities?.isEmbedded == true }
 
-    /// The selected or open object if it is of a kind, such as `ObjectRef.exchange`.
+    /// The ID of the selected or open object; nil if it is not of the given kind. Pass the function that makes
+    /// references of that kind, as in `target(as: ObjectRef.exchange)`.
     package func target(as kind: (ObjectID) -> ObjectRef) -> ObjectID? {
         targetInRows.flatMap { $0 == kind($0.id) ? $0.id : nil }
     }
@@ -127,7 +128,7 @@ extension PanelContext {
         return ListLayout(panelSize, count: loadedCount ?? list.rows.count)
     }
 
-    /// Now, in seconds since 1970.
+    /// The current time, in seconds since 1970.
     package var wallTime: Double { liveMonitor.wallClock + now / .seconds(1) }
 
     /// The address at which clients reach the broker in this process; nil for a remote broker.

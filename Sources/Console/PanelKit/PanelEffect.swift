@@ -5,7 +5,7 @@ package import WarrenMonitor
 
 /// What a panel asks of the console. The console carries out effects in their order.
 package enum PanelEffect: Sendable {
-    /// Replaces the own state of a panel; see ``Panel/update(_:)``.
+    /// Replaces the state that a panel keeps for itself. Use ``Panel/update(_:)`` to create this effect.
     case update(@Sendable (any PanelContext) -> (any Panel, [PanelEffect]))
 
     // MARK: Messages and dialogs
@@ -70,7 +70,7 @@ package enum PanelEffect: Sendable {
 
     package static func note(_ text: String) -> Self { .status(.note(text)) }
 
-    /// Says why something was not done.
+    /// An effect that shows `text` as an error, to tell the user why something was not done.
     package static func refuse(_ text: String) -> Self { .status(StatusMessage(outcome: .failed, text: text)) }
 }
 

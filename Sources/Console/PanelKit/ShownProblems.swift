@@ -3,7 +3,7 @@ package import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenReports
 
-/// The verdict that the screen shows, with the problems of each row.
+/// The result of the diagnosis as the screen shows it, indexed so that each row can look up its own problems.
 package struct ShownProblems: Sendable {
     package let verdict: Verdict
     /// The alarms other than "broker unreachable". `causeRefs` identifies their rows in the Diagnosis panel.

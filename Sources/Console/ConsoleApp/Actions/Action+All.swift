@@ -21,7 +21,7 @@ extension Action {
     /// The panels and detail views that offer this action.
     var places: [KeyScope] { KeyScope.all.filter { $0.offers(self) } }
 
-    /// The panels in which a name is looked up if it follows this action's command, as in `:delete NAME`.
+    /// The panels whose objects are searched for NAME when the user types this action as a command: `:delete NAME`.
     var panelsForNameLookup: [PanelID] {
         switch naming {
         case .none: []

@@ -23,7 +23,7 @@ enum KeyScope: Hashable, Sendable {
     /// Whether an action applies here.
     func offers(_ action: Action) -> Bool { actions.contains(action) }
 
-    /// Its display name.
+    /// The name of this place in the help and in error messages, such as "Queues" or "One queue".
     var title: String {
         switch self {
         case .panel(let panel): panel.plural.capitalizedFirst

@@ -24,9 +24,9 @@ struct BulkRun: Sendable {
     private var dropped = 0
     /// Why the run was stopped; nil if the user stopped it or it was not stopped.
     private var stopReason: String?
-    /// False if the first step of an undo has failed.
+    /// Whether an undo has restored its object. It becomes false if a step that restores the object fails.
     private var isRestored = true
-    /// What may have happened to the messages of converted queues, by queue.
+    /// One warning for each converted queue whose messages may have been affected by the conversion.
     private var caveats: [String] = []
 
     init(_ mutations: [Mutation], verb: String, undo: Undo?) {
@@ -46,7 +46,7 @@ struct BulkRun: Sendable {
         case .success(.moved(let tally, let order)):
             let queue = undo == nil ? "\(order.from.name): " : ""
             recordFailure(queue + tally.summary(for: order))
-            // The undo is offered again, and resumes where it stopped.
+            // If lines of the file remain to be restored, the undo is offered again and resumes there.
             isRestored = tally.nextLine == nil
         case .success(.converted(let conversion)):
             let words = "\(conversion.names.queue.name): \(conversion.words)"
@@ -79,7 +79,7 @@ struct BulkRun: Sendable {
         firstError = firstError ?? message
     }
 
-    /// The undo, once it has restored its object and all its steps were sent.
+    /// The undo that this run has completed; nil until its object is restored and all its steps have ended.
     var completedUndo: Undo? { done == total && isRestored ? undo : nil }
 
     /// Drops the changes that were not sent. The change in flight still completes.
@@ -89,7 +89,7 @@ struct BulkRun: Sendable {
         stopReason = reason ?? stopReason
     }
 
-    /// The progress, or at the end the result.
+    /// The status message for the run: its progress while it is running, and its result once it has ended.
     var status: StatusMessage {
         if dropped > 0 { return stoppedStatus }
         if !waiting.isEmpty || done < total {

@@ -13,7 +13,7 @@ import WarrenQueuePanels
 extension ConsoleState {
     /// The actions that can repair a cluster, and so are allowed without a majority.
     private static let repairs: Set<Action> = [.faultMenu, .restartNode]
-    /// The changes that do not write to RabbitMQ's metadata store. Every other change does.
+    /// The actions that change the broker without writing to RabbitMQ's metadata store. All other changes write to it.
     private static let withoutMetadata: Set<Action> = [
         .purgeQueue, .browse, .move, .publish, .closeConnection, .restartShovel, .restartLink, .transferLeader,
         .rebalance, .moveMessages, .dropMessages, .editMessage,

@@ -4,7 +4,7 @@ import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenPanelKit
 
-/// What the change of the open form would do, read from the broker while the user fills the form in.
+/// The consequences of submitting the open form. They are read from the broker while the user fills the form in.
 struct FormPreview: Sendable {
     let mutation: Mutation
     let ticket: Ticket
@@ -12,7 +12,8 @@ struct FormPreview: Sendable {
 }
 
 extension Form {
-    /// The change that the form would send now, if that has a preview.
+    /// The change that the form would send with its current values; nil if the values are invalid or the change has no
+    /// preview.
     fileprivate var previewed: Mutation? {
         guard case .change(let mutation)? = try? make(fields), mutation.hasPreview else { return nil }
         return mutation
@@ -35,9 +36,9 @@ extension ConsoleState {
         return [.reread(ticket, mutation)]
     }
 
-    /// Whether the form's preview can replace the confirmation dialog, because it has shown the same facts for long
-    /// enough to be seen. If the change may delete messages, Enter must also be pressed on the submit button, not in a
-    /// field.
+    /// Whether the confirmation dialog can be skipped, because the form's preview has shown the same facts for long
+    /// enough to be read. If the change may delete messages, the user must also have pressed Enter on the submit button
+    /// rather than in a field.
     func hasPreviewed(_ mutation: Mutation, in form: Form) -> Bool {
         guard formPreview?.mutation == mutation, case .known(let radius)? = formPreview?.lookup else { return false }
         let age = now - radius.readAt

@@ -16,7 +16,8 @@ struct UnknownResult: Sendable {
 
     let mutation: Mutation
     let since: Duration
-    /// When to ask next; nil while a request is in flight, and for a change without ``Mutation/evidence``.
+    /// When to check next whether the change was applied. Nil while a check is in flight, and if the change has no
+    /// ``Mutation/evidence`` to check for.
     var nextCheck: Duration?
     /// The time since which every check has found that the change was not applied.
     var absentSince: Duration?
@@ -44,8 +45,8 @@ extension ConsoleState {
         return "Result unknown for \(Figures.age(now - first.since)): \(first.title)\(more). It may still happen."
     }
 
-    /// The hint for the key that dismisses an unknown result; nil while that key would stop a move, a drill or a tail
-    /// instead.
+    /// The hint that names the key for dismissing an unknown result. Nil while a move, a drill or a tail is running,
+    /// because the same key would stop that work instead.
     var unknownResultHint: String? { activities.isEmpty ? "\(keyName(of: .stopMove)) stops waiting" : nil }
 
     /// Takes the oldest unknown result off the screen.
@@ -54,7 +55,7 @@ extension ConsoleState {
         status = .note("\(unknownResults.removeFirst().title): stopped waiting; it may still be applied")
     }
 
-    /// Remembers a change that has ended without a result.
+    /// Starts tracking a change if its error leaves it unknown whether the broker has applied it.
     mutating func trackIfResultUnknown(_ mutation: Mutation, after result: Result<MutationResult, EndpointError>) {
         // Long-running changes (jobs), such as moves, are excluded because they report their own result.
         guard case .failure(let error) = result, error.leavesResultUnknown, !mutation.onlyReads, mutation.job == nil

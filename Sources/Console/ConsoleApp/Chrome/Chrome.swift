@@ -14,8 +14,8 @@ enum Chrome {
         if !state.isSnapshot { Footer(state, width: canvas.size.columns).draw(row: layout.footer, &canvas) }
     }
 
-    /// Shows the progress of a move, or else a running drill or tail, on the line above the status message, in every
-    /// panel.
+    /// Draws the progress of background work on the line above the status message, whichever panel is open. The work
+    /// may be a message move, a drill or a tail, and a move takes precedence.
     private static func drawActivity(_ state: ConsoleState, row: Int, _ canvas: inout Canvas) {
         guard let line = state.activityLine else { return }
         let words = TextWidth.cutEnd(line, canvas.size.columns - 6)
@@ -42,12 +42,13 @@ enum Chrome {
 }
 
 extension ConsoleState {
-    /// The texts above the footer, the lowest first: the tour, the status message, and changes without an answer.
+    /// The notes above the footer, from bottom to top: the tour's instruction, the status message, and the notice about
+    /// changes whose result is unknown.
     func footnotes(on size: Size) -> [Footnote] {
         let unknownResultNote = unknownResultLine.map {
             Footnote($0, .warning, sign: ("?", .warning), hint: unknownResultHint)
         }
-        // On the shortest screens a move has no line of its own, so it replaces the status message.
+        // A very short screen has no line for the progress of a move, so the progress replaces the status message.
         if ChromeLayout(size).activity == nil, !isSnapshot,
             let progress = activities.first(where: { $0.lineOnOtherBrokers != nil })?.line
         {

@@ -2,8 +2,8 @@ import WarrenConsoleKit
 import WarrenPanelKit
 
 extension Footer {
-    /// Creates the footer with the keys of the open dialog, or else with the available actions in the order of their
-    /// `footerRank`.
+    /// Creates the footer. It shows the keys of the open dialog or, if no dialog is open, the available actions in the
+    /// order of their `footerRank`.
     init(_ state: ConsoleState, width: Int) {
         if let hints = state.dialog?.hints ?? state.opening.map({ _ in [("esc", "cancel")] }) {
             // The hint that confirms a change is placed far from the hints that start one, so that a double click

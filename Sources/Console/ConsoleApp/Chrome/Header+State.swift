@@ -11,7 +11,7 @@ import WarrenReports
 import WarrenTerminal
 
 extension Header {
-    /// What a narrow screen leaves out or shortens.
+    /// The parts of the header that are left out or shortened to make it fit a narrow screen.
     private struct Brevity: OptionSet {
         let rawValue: Int
 
@@ -32,7 +32,7 @@ extension Header {
         static let shortest: Brevity = [.addresses, .details, .words, .product, .user]
     }
 
-    /// From this age on, even live data is shown with its age.
+    /// The minimum age at which the header shows how old the data is, even though the data is still live.
     static let oldAge: Duration = .seconds(10)
 
     /// Creates the longest header that fits. It shows the broker on the left, and its problems and the state of the
@@ -78,7 +78,8 @@ extension Header {
         return Piece(text: embeddedName(state, brevity) ?? address, role: .title)
     }
 
-    /// The product name, if it replaces the embedded broker's address, which is not worth the room on a narrow screen.
+    /// The product name to show in place of the embedded broker's address on a narrow screen, where the address is not
+    /// worth the room. Nil if the address or a context's name is shown.
     private static func embeddedName(_ state: ConsoleState, _ brevity: Brevity) -> String? {
         guard state.isEmbedded, state.configuredContext == nil, brevity.contains(.details) else { return nil }
         return state.monitor.capabilities?.productTitle
@@ -119,15 +120,16 @@ extension Header {
         return Piece(text: "nodes \(cluster.servingCount)/\(nodes.count)", role: role)
     }
 
-    /// The address behind a context's name, or the AMQP address of the embedded broker.
+    /// An additional address. For a configured context it is the endpoint's address, because the header otherwise shows
+    /// only the context's name. For the embedded broker it is the AMQP address.
     private static func extraAddressPiece(_ state: ConsoleState, _ brevity: Brevity) -> Piece? {
         guard !brevity.contains(.addresses) else { return nil }
         let address = state.configuredContext == nil ? state.ownAMQPAddress : state.monitor.endpoint
         return address.map { Piece(text: $0, role: .dim) }
     }
 
-    /// The problems of nodes, followed by counts of the other problems. The result is green only if everything was
-    /// checked recently.
+    /// The header's summary of problems: those of nodes first, then counts of the others. The green "no problems" is
+    /// shown only if everything was checked recently.
     private static func problems(_ state: ConsoleState, _ brevity: Brevity) -> [Piece] {
         let monitor = state.monitor
         let verdict = state.verdict
@@ -152,7 +154,8 @@ extension Header {
         return noProblemPieces(state, isShort: isShort)
     }
 
-    /// Names the only problem of a node, or sums up several; nil if there are none.
+    /// Describes the node problem if there is only one, and summarises them if there are several; nil if there are
+    /// none.
     private static func nodeProblemsPiece(_ nodeProblems: [Problem], _ state: ConsoleState) -> Piece? {
         guard let first = nodeProblems.first, let severity = nodeProblems.map(\.severity).max() else { return nil }
         let maxWidth = 26
@@ -176,7 +179,7 @@ extension Header {
         return isShort ? [] : [Piece(text: text, role: .dim)]
     }
 
-    /// Whether the data is live, and its age if it is not.
+    /// The status at the right end of the header. It says whether the data is live and, if not, how old it is.
     private static func status(_ state: ConsoleState, _ brevity: Brevity) -> Piece {
         let ageText = state.dataAge.age.map { " " + Figures.age($0) } ?? ""
         if let playback = state.playback {
@@ -204,10 +207,11 @@ extension Header {
         return nil
     }
 
-    /// Whether the data that is being refreshed is live or stale.
+    /// The status while the data is being refreshed: "live" or "stale".
     private static func refreshStatus(_ state: ConsoleState, _ brevity: Brevity, ageText: String) -> Piece {
         let (age, isStale) = state.dataAge
-        // Individual nodes keep answering while the lists hang, so the Failover panel stays live.
+        // Even while the requests for lists hang, the individual nodes keep answering. The Failover panel shows their
+        // answers, so it still counts as live.
         let isLive =
             state.monitor.cluster.hasHangingLists ? state.panel == .failover : state.monitor.status == .live
         guard isLive, !isStale else { return Piece(text: "▲ stale" + ageText, role: .warning) }
@@ -244,7 +248,7 @@ extension ConsoleState {
 
     /// Describes why the endpoint is unusable or the panel's data is out of date; `nil` if all is well.
     package var problem: String? {
-        // Each line of the list of contexts has its own problem and age.
+        // The Contexts panel shows a problem and an age in each of its rows, so it needs no overall message.
         if panel == .contexts { return nil }
         if let note = heldListsNote { return panel == .events ? nil : note }
         let age = dataAge.age.map { " The data is \(Figures.age($0)) old." } ?? ""

@@ -7,7 +7,7 @@ struct Tab {
     /// The action that a click on the tab performs.
     let action: Action
     let key: String
-    /// The title: between brackets if the tab is open, otherwise between blanks.
+    /// The title as it is drawn: "[Queues]" if the tab is open, and " Queues " otherwise.
     let title: String
     let isOpen: Bool
     private(set) var column = 0
@@ -40,7 +40,8 @@ struct Tab {
         return tabs
     }
 
-    /// A tab for each of this broker's panels that has a key, and the tab of the menu. They have no columns yet.
+    /// Returns a tab for each available panel that has a key, followed by the tab that opens the menu of panels. The
+    /// tabs have not been positioned yet.
     private static func available(_ state: ConsoleState) -> [Tab] {
         let openPanel = state.panel
         let hiddenPanels = state.hiddenPanels

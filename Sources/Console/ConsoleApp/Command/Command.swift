@@ -6,7 +6,7 @@ import WarrenReports
 enum Command: Hashable, Sendable {
     /// An action, by its name.
     case action(Action)
-    /// An action on a named object, from any place in the console.
+    /// An action on the object with this name, such as `:purge orders`. It works in every panel.
     case on(Action, name: String)
     /// List only what is in a vhost.
     case vhost(String)
@@ -16,7 +16,7 @@ enum Command: Hashable, Sendable {
     case theme(String)
     /// Refresh this often.
     case interval(Duration)
-    /// Open the endpoint's lock.
+    /// Unlock the endpoint with this name, so that changes are allowed for a limited time.
     case unlock(String)
     /// Show the guided tour, or hide it.
     case tour(Bool)
@@ -36,8 +36,8 @@ struct CommandError: Error, Hashable, Sendable, CustomStringConvertible {
 }
 
 extension Command {
-    /// The command in a line, with or without its colon; `nil` for an empty line. The beginning of a name is enough if
-    /// no other command begins with it. An argument goes to the end of the line, spaces included.
+    /// Parses a typed line, with or without its leading colon; `nil` for an empty line. A command may be abbreviated to
+    /// any unambiguous prefix. The rest of the line, including any spaces in it, is the argument.
     static func parse(_ line: String) throws(CommandError) -> Command? {
         let text = line.drop { $0.isWhitespace || $0 == ":" }
         let name = text.prefix { !$0.isWhitespace }

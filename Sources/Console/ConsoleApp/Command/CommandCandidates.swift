@@ -2,7 +2,8 @@ import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenPanelKit
 
-/// The names an argument can be completed from. Endpoints are not included: to unlock one, the user must type its name.
+/// The names that Tab offers as completions for a command's argument. Endpoint names are deliberately left out, because
+/// the user must type the name in full to unlock an endpoint.
 struct CommandCandidates: CommandCompleting {
     var vhosts: [String] = []
     var contexts: [String] = []

@@ -34,11 +34,12 @@ enum CommandTable {
         /// The kind of argument that the command takes; `nil` for none. The argument is optional if the command is also
         /// the name of an action.
         var argument: Argument?
-        /// What it does.
+        /// The description that is shown while the user types the command.
         var meaning: String
     }
 
-    /// The commands that are not actions, or whose argument is not an object.
+    /// The commands that take an argument other than the name of a listed object. Some of them, such as `refresh`, are
+    /// also actions when they are typed without an argument.
     static let withArgument = [
         Entry(name: "context", argument: .context, meaning: "switch to another configured broker"),
         Entry(name: "fault", argument: .fault, meaning: "inject a fault into a node or a link, or repair it"),
@@ -50,7 +51,7 @@ enum CommandTable {
         Entry(name: "vhost", argument: .vhost, meaning: "show only this vhost"),
     ]
 
-    /// Short names.
+    /// One-letter abbreviations for common commands. They take precedence over matching by prefix.
     private static let aliases = ["q": "quit", "h": "help"]
 
     /// All commands, sorted by name.

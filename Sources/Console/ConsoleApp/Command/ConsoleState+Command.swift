@@ -83,7 +83,7 @@ extension ConsoleState {
 
     private mutating func run(_ action: Action) -> [Effect] {
         if keyScope.offers(action) { return perform(action) }
-        // In another panel, ":delete" means the delete action of that panel, such as `delete-exchange`.
+        // The open panel may have its own variant of the action: in Exchanges, `:delete` runs `delete-exchange`.
         if let panelAction = keyScope.actions.first(where: { $0.name.hasPrefix(action.name + "-") }) {
             return perform(panelAction)
         }

@@ -39,11 +39,12 @@ extension ConsoleState {
         return refuse("Unknown \(nouns) \(name). \(hint ?? "Tab lists them all.")") + [.monitor(.refresh)]
     }
 
-    /// A reference to an object that is not in the loaded list but may still exist; nil if that list is complete and
-    /// current. The action reads the object before it does anything else.
+    /// A reference to an object that is not in the loaded list but may still exist. Nil if that list is complete and
+    /// current, because the object then does not exist. An unverified reference is safe, because the action reads the
+    /// object from the broker before it does anything else.
     private func unlistedObject(named name: String, in panel: PanelID) -> ObjectRef? {
         guard let listing = panel.listing else { return nil }
-        // The list of another panel may be old: it is not polled.
+        // Only the open panel's data is polled, so the list of another panel may be out of date.
         let isPolled = panel.resources.isSubset(of: self.panel.resources)
         if isPolled, listing.scope(self)?.isWhole == true, !listing.arranger.isFiltered(monitor) { return nil }
         return listing.unlisted(ObjectID(vhost: pageRequest.vhost ?? "/", name: name))
@@ -63,7 +64,7 @@ extension ConsoleState {
         }
     }
 
-    /// Says why a command was not run.
+    /// Shows `text` as an error in the status line. Returns no effects, so that a caller can `return refuse(…)`.
     mutating func refuse(_ text: String) -> [Effect] {
         status = StatusMessage(outcome: .failed, text: text)
         return []

@@ -9,8 +9,8 @@ import WarrenMonitor
 import WarrenPanelKit
 import WarrenTerminal
 
-/// A summary of the open brokers that are not on the screen, for the visible ``ConsoleState``. Each broker has its own
-/// state.
+/// What the visible ``ConsoleState`` needs to know about the other brokers that the user has opened. Each of those
+/// brokers has a separate state, which is not on the screen.
 struct OtherBrokers: Hashable, Sendable {
     var names: Set<String> = []
     /// Whether one of them runs in this process.
@@ -37,7 +37,7 @@ struct OtherBrokers: Hashable, Sendable {
 struct ContextOpening: Hashable, Sendable {
     let name: String
     let ticket: Ticket
-    /// The user that was typed for this attempt.
+    /// The user name that was entered in the login form for this attempt, if any.
     var user: String?
 }
 
@@ -45,7 +45,8 @@ struct ContextOpening: Hashable, Sendable {
 /// different state.
 extension ConsoleState {
 
-    /// Switches to a context: at once if it is open, otherwise after it has answered.
+    /// Switches to a context. If the console is already connected to it, the switch is immediate. Otherwise it happens
+    /// once that broker has answered.
     mutating func switchContext(to name: String, login: Login? = nil) -> [Effect] {
         guard settings.contexts.contains(where: { $0.name == name }) else {
             let hint =
@@ -65,8 +66,8 @@ extension ConsoleState {
         return [.openContext(ticket, name, login)]
     }
 
-    /// Why the console cannot switch contexts now: some running work must not continue out of sight. A move does not
-    /// prevent a switch, because its progress is shown in every context.
+    /// Why the console cannot switch contexts now; nil if it can. Some work, such as a bulk change, must not continue
+    /// out of sight. A message move may continue, because its progress is shown in every context.
     private var switchRefusal: String? {
         if let run = bulkRun {
             return "\(run.verb) is at \(run.done) of \(run.total); wait, or press \(keyName(of: .back)) to stop it"
@@ -93,12 +94,13 @@ extension ConsoleState {
         }
         self.opening = nil
         status = .note("Still on \(contextName)")
-        // Escape and ctrl-c only cancel the wait. Any other key also quits or suspends the console.
+        // Escape and ctrl-c only cancel the wait. The other keys for quit and suspend then also perform their action.
         guard key != .escape, key != .control("c"), let action else { return [] }
         return perform(action)
     }
 
-    /// A context has answered, or cannot be opened. The answer is ignored if the user has stopped waiting.
+    /// Handles the result of opening a context: switches to it, asks for a login, or shows the error. The result is
+    /// ignored if the user has stopped waiting.
     mutating func finishOpeningContext(_ ticket: Ticket, failure: EndpointError?) -> [Effect] {
         guard let opening, opening.ticket == ticket else { return [] }
         self.opening = nil
@@ -145,7 +147,7 @@ extension ConsoleState {
         return keepsPanel ? [] : show(other.panel)
     }
 
-    /// Shows the end of a change, or an error, that has happened on another broker.
+    /// Shows the result of a change, or an error, from a broker that is not on the screen. Other events are ignored.
     mutating func showStatus(of event: ConsoleEvent, on context: String) {
         var message: StatusMessage
         switch event {

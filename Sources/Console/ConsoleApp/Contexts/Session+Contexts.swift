@@ -17,7 +17,7 @@ extension ConsoleEvent {
 
 /// The effects that concern other brokers, and notifications about problems.
 extension Session {
-    /// Opens a context and waits until it answers.
+    /// Starts connecting to a context in the background, and posts the result once it answers or fails.
     func openContext(_ name: String, login: Login?, _ ticket: Ticket) {
         Task { [directory, mailbox] in
             mailbox.post(.contextOpened(ticket, await directory.connect(to: name, login: login)))
@@ -39,7 +39,8 @@ extension Session {
         }
     }
 
-    /// Reads the definitions of another broker. A context is opened as for a switch, so it may be the embedded broker.
+    /// A function that reads the definitions of another broker. It opens a context through the same directory as a
+    /// context switch does, so the context may also be the embedded broker.
     var otherBrokers: OtherBroker.Reader {
         { [directory, brokersByURL] other throws(EndpointError) in
             guard !other.isURL else {

@@ -9,8 +9,8 @@ import WarrenReports
 package import WarrenTerminal
 
 extension Snapshot {
-    /// Asks all contexts at the same time, and draws the list of contexts at a size. A context that fails has a line
-    /// that says so.
+    /// Reads a summary of every context concurrently, and renders the Contexts panel at the given size. A context that
+    /// cannot be read is listed with its error.
     package static func contexts(of directory: BrokerDirectory, settings: ConsoleSettings, size: Size) async -> Snapshot
     {
         var state = ConsoleState(settings: settings, monitor: MonitorState(endpoints: []), size: size, panel: .contexts)

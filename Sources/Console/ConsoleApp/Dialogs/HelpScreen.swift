@@ -22,7 +22,7 @@ struct HelpScreen: ConsoleDialog {
 
     /// The index of the first visible line.
     var top = 0
-    /// What is searched for; nil before `/`.
+    /// The search field; nil until the user presses `/`.
     var search: TextField?
 
     var hints: [KeyHint] {

@@ -2,7 +2,7 @@ import WarrenConsoleKit
 import WarrenPanelKit
 import WarrenTerminal
 
-/// The question before quitting or suspending a console whose broker runs in this process.
+/// The dialog that asks for confirmation before quitting or suspending a console whose broker runs in this process.
 struct LeaveQuestion: ConsoleDialog {
     enum Way: Hashable, Sendable { case quit, suspend }
 

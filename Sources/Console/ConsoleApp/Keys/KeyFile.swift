@@ -28,7 +28,7 @@ struct KeyFile {
     private let file: YAMLFile
     private var errors: [FileError] = []
     private var keys: [Action: [Key]] = [:]
-    /// All keys of the file, in its order.
+    /// Every key binding in the file, in the order in which the file lists them.
     private var bindings: [Binding] = []
 
     /// Parses the text of a key file. `file` is the name to use in errors.

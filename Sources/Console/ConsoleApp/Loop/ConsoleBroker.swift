@@ -8,13 +8,14 @@ package import WarrenMonitor
 package struct ConsoleBroker: Sendable {
     /// Its management endpoints, of which the first that answers is used; never empty.
     package let endpoints: [PollingClient.Endpoint]
-    /// What the console starts with on this broker, such as its lock.
+    /// The console's initial settings for this broker, such as whether it is locked against changes.
     package var settings: ConsoleSettings
     /// How often to refresh.
     package var interval: Duration
     /// Moves messages over AMQP.
     package var mover: (any MessageMoving)?
-    /// Measures confirms over AMQP; nil if no address is known (``ConsoleSettings/probeName``).
+    /// Measures the latency of publisher confirms; nil if no AMQP address is known. See also
+    /// ``ConsoleSettings/probeName``.
     package var probe: (any ConfirmProbing)?
     /// Runs drills on this broker. These drills do not crash nodes.
     package var drills: (any DrillRunning)?
@@ -33,7 +34,7 @@ package struct ConsoleBroker: Sendable {
     /// The tunnel through which the broker is reached; nil if there is none.
     package var tunnel: Tunnel?
 
-    /// A broker with at least one endpoint.
+    /// Creates a broker. `endpoints` must not be empty.
     package init(
         endpoints: [PollingClient.Endpoint], settings: ConsoleSettings,
         interval: Duration = PollingLimits.defaultInterval, mover: (any MessageMoving)? = nil,

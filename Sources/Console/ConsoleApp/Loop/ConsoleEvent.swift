@@ -15,11 +15,11 @@ indirect enum ConsoleEvent: Sendable {
     case paste(String)
     /// The mouse was used.
     case mouse(MouseEvent)
-    /// The user's editor has ended with this text.
+    /// The user's text editor has exited. The result is the edited text, or the reason why editing failed.
     case edited(Result<[UInt8], Editor.Failure>)
     /// Another process asked this one to suspend (SIGTSTP).
     case suspendAsked
-    /// The terminal has this size now.
+    /// The terminal was resized to this size.
     case resize(Size)
     case monitor(MonitorState)
     /// The object that a change affects was read again, so that the confirmation dialog can show current figures.
@@ -30,7 +30,7 @@ indirect enum ConsoleEvent: Sendable {
     case performed(Mutation, Result<MutationResult, EndpointError>)
     /// A change with an unknown result was checked. `isDone` is nil if the check was inconclusive.
     case verified(Mutation, isDone: Bool?)
-    /// A request or a running change has news for its panel.
+    /// A panel's request or a running change has reported progress or a result, as effects for the console to apply.
     case news([PanelEffect])
     /// The action log has moves that did not finish because an earlier console process was killed.
     case interrupted([ActionRecord])

@@ -17,10 +17,10 @@ import WarrenTerminal
 final class ConsoleLoop {
     /// How long to wait for running changes when quitting.
     private static let changeWait: Duration = .seconds(2)
-    /// How long to wait for a move, a drill or held messages when quitting. Messages whose move is not confirmed remain
-    /// in both places, and a drill has to delete its queues.
+    /// How long quitting waits for a move or a drill to end, or for browsed messages to be requeued. These need extra
+    /// time: a message whose move is unconfirmed would remain in both queues, and a drill has to delete its queues.
     private static let jobWait: Duration = .seconds(10)
-    /// How long a frame waits for the monitor to sort the queues or to turn a page.
+    /// The maximum time that drawing is postponed while the monitor sorts the queues or loads another page of them.
     private static let pageWait: Duration = .milliseconds(8)
 
     private let screen: Screen
@@ -110,7 +110,8 @@ final class ConsoleLoop {
         visibleBroker.state.others = OtherBrokers(hiddenBrokers.map(\.state))
     }
 
-    /// Waits a short time for running changes, so that their results are logged, and for the end of a tail.
+    /// Shuts the console down. It waits briefly for running changes, so that their results are logged, and for any tail
+    /// of a queue to stop. Then it saves each broker's events and preferences.
     private func finish() {
         let brokers = [visibleBroker] + hiddenBrokers
         unseenResults = []

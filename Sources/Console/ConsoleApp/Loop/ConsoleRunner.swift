@@ -28,7 +28,7 @@ package struct ConsoleRunner {
     package enum End: Hashable, Sendable {
         /// The user quit.
         case quit
-        /// This signal asked the process to end, or the terminal went away (as SIGHUP).
+        /// The process received this signal. A closed terminal is reported as SIGHUP.
         case signal(Int32)
     }
 
@@ -101,7 +101,7 @@ struct Session {
     var hasQuit = false
     /// Whether another page of queues was requested from the monitor, and the monitor has not sent a new state yet.
     var awaitsPage = false
-    /// The preferences as they were last saved; nil while they have not changed since.
+    /// The preferences as they were last saved. It is set only while there are unsaved changes, and is nil otherwise.
     var savedPreferences: Preferences?
 
     private var terminalSession: TerminalSession? { screen.map { TerminalSession(screen: $0, mailbox: mailbox) } }
@@ -181,7 +181,7 @@ struct Session {
     private mutating func runEditor(on text: [UInt8], isJSON: Bool, _ state: inout ConsoleState) {
         guard let screen else { return }
         let result = screen.lend { Editor.edit(text, isJSON: isJSON) }
-        // Handle the result before any other event, which would find the message browser idle.
+        // Handle the edited text immediately. Any event handled before it would wrongly find the message browser idle.
         update(&state, .edited(result))
         mailbox.post(.resize(screen.size))
     }

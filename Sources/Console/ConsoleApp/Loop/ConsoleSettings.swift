@@ -4,7 +4,7 @@ package import WarrenManagementModel
 package import WarrenMonitor
 package import WarrenPanelKit
 
-/// What a console starts with.
+/// The initial settings of a console, from the command line and the configuration files.
 @dynamicMemberLookup
 package struct ConsoleSettings: Sendable {
     /// The settings that panels can read. Dynamic member lookup also exposes them directly on this type.

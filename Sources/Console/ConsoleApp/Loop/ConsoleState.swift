@@ -12,7 +12,7 @@ package import WarrenTerminal
 package struct ConsoleState: PanelContext {
     /// The settings that the console was started with, plus any contexts that were added since.
     @Indirect var settings: ConsoleSettings
-    /// What the monitor knows.
+    /// The broker's data as the monitor has polled it. While the user views the past, this is an earlier state.
     @Indirect package var monitor: MonitorState
     /// The current time on the monitor's clock.
     package internal(set) var now: Duration = .zero
@@ -28,10 +28,10 @@ package struct ConsoleState: PanelContext {
     /// The user's preferences, such as the theme and sort orders, which are saved for the next run.
     @Indirect var preferences = Preferences()
 
-    /// What the terminal can draw besides letters.
+    /// The graphical characters that the terminal supports for charts and borders.
     package var glyphs = GlyphSet.braille
 
-    /// Whether this is a snapshot to print, without keys and selection.
+    /// Whether this state is rendered for `warren snapshot` or similar output, which shows no key hints or selection.
     package var isSnapshot = false
     /// Decides whether changes are allowed.
     @Indirect package var writeGuard: WriteGuard
@@ -59,11 +59,11 @@ package struct ConsoleState: PanelContext {
     var unknownResults: [UnknownResult] = []
     /// The action that ran last. The open dialog belongs to it.
     var lastAction: Action?
-    /// The changes of this console that can be undone, the last one at the end.
+    /// The undo history for the changes made in this console, with the most recent change last.
     var undoable: [Undo] = []
-    /// The other brokers that are open.
+    /// A summary of the other brokers that the user has opened, which are not on the screen.
     @Indirect var others = OtherBrokers()
-    /// The context that is being opened. Other actions are unavailable until it has opened.
+    /// The context that the console is connecting to. Other actions are unavailable until the attempt has ended.
     @Indirect var opening: ContextOpening?
     /// Notifies the user of new problems. Nil if notifications are off, and while another broker is on the screen.
     @Indirect var bell: Bell?

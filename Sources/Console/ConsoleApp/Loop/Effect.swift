@@ -24,9 +24,11 @@ indirect enum Effect: Hashable, Sendable {
     case copy(String)
     /// Give the terminal to the user's editor with this text; answer with ``ConsoleEvent/edited(_:)``.
     case edit([UInt8], isJSON: Bool)
-    /// Write this table to a new file in the working directory; answer as for `copy`.
+    /// Write this table to a new file in the working directory; answer with ``ConsoleEvent/done(_:)`` or
+    /// ``ConsoleEvent/trouble(_:)``.
     case export(TableExport)
-    /// Write the console's recent history to a new file; answer as for `copy`.
+    /// Write the console's recent history to a new file; answer with ``ConsoleEvent/done(_:)`` or
+    /// ``ConsoleEvent/trouble(_:)``.
     case save(SavePast)
     /// Open this context and wait until it answers; answer with ``ConsoleEvent/contextOpened(_:_:)``.
     case openContext(Ticket, String, Login?)

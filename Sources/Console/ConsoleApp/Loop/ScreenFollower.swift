@@ -34,8 +34,8 @@ struct ScreenFollower: Sendable {
         return commands
     }
 
-    /// The filter, the rows and the chart that the monitor should serve. A changed filter counts immediately, but
-    /// changed rows and charts only once the selection stops moving.
+    /// Tells which filter, rows and chart the monitor should fetch data for. A changed filter takes effect immediately,
+    /// but changed rows and charts take effect only once the selection stops moving.
     private func wantedFocus(_ state: ConsoleState) -> Focus {
         var newFocus = focus
         newFocus.filter = state.monitor.hasManyQueues ? queueFilter(state) : nil
@@ -50,7 +50,8 @@ struct ScreenFollower: Sendable {
     /// totals of all queues.
     private func queueFilter(_ state: ConsoleState) -> QueueFilter? {
         guard state.panel == .queues else { return nil }
-        // A filter that only the broker can apply waits for Enter, because that request is expensive.
+        // While the user types, use the filter only if the monitor can apply it to data that it already has. Any other
+        // filter waits for Enter, because it needs an expensive request to the broker.
         if let field = state.typedFilter {
             guard state.list.filterError == nil, field.text.exact != focus.filter?.text.exact else {
                 return focus.filter
@@ -71,8 +72,8 @@ extension ConsoleState {
     /// The object whose charts are on the screen.
     fileprivate var openChart: ChartSubject? {
         if panel == .overview { return .overview }
-        // Regular polling fills the small charts under a list, so selecting a row is not worth a request. Only the
-        // large preview of a queue gets one.
+        // The small charts under a list are filled by regular polling, so selecting a row does not request its history.
+        // The exception is a queue on a tall screen, whose preview has large charts.
         let hasPreview = panel == .queues && isTall
         guard let ref = list.opened ?? (hasPreview ? list.selection : nil) else { return nil }
         let subject = charts(of: ref).first?.subject

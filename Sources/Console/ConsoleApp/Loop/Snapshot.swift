@@ -10,7 +10,7 @@ package import WarrenTerminal
 
 /// The state of a broker and the text of a panel, taken once and without a terminal: what `warren snapshot` prints.
 package struct Snapshot: Sendable {
-    /// How long a broker may take for its answers.
+    /// The default time limit for reading all the data of a snapshot from the broker.
     package static let defaultTimeout = Duration.seconds(15)
 
     let state: ConsoleState
@@ -39,9 +39,10 @@ package struct Snapshot: Sendable {
         return "only \(state.panel.count(scope.loaded, of: scope.total)) are listed"
     }
 
-    /// The snapshot of the Queues panel with only the queues that pass a filter, as it is typed after `/`.
+    /// Returns this snapshot of the Queues panel with only the queues that match `filter`, which has the same syntax as
+    /// the console's `/` filter.
     ///
-    /// - Throws: ``InvalidFilter``.
+    /// - Throws: ``InvalidFilter`` if the filter cannot be parsed or applied.
     package func keepingQueues(matching filter: String) throws(InvalidFilter) -> Snapshot {
         var state = state
         state.queues.filter = filter
@@ -93,7 +94,8 @@ package struct Snapshot: Sendable {
         return Snapshot(state: state, text: text)
     }
 
-    /// The sample with all its pages, which `read` fetches by number. A sample that is whole or has no value is kept.
+    /// Returns the sample with the items of all its pages, which `read` fetches by page number. A sample that is
+    /// already complete, or has no value, is returned unchanged.
     private static func completed<Item>(
         _ sample: Sample<Page<Item>>, _ read: (Int) async throws(EndpointError) -> Page<Item>
     )
@@ -112,8 +114,9 @@ package struct Snapshot: Sendable {
         }
     }
 
-    /// Whether the diagnosis is far enough to print. Examining every suspicious object takes long on a large broker, so
-    /// after a third of the timeout a partial diagnosis is enough; the output says how many objects were not examined.
+    /// Whether the diagnosis has progressed enough to be printed. Examining every suspicious object is slow on a large
+    /// broker, so a partial diagnosis is accepted after a third of the timeout. The output then says how many objects
+    /// were not examined.
     private static func hasDiagnosis(_ state: MonitorState, after elapsed: Duration, timeout: Duration) -> Bool {
         if state.problems.hasLooked { return true }
         return elapsed >= timeout / 3 && !state.problems.notChecked.contains(.notRead)

@@ -22,7 +22,7 @@ extension Tour.Step {
         }
     }
 
-    /// What the user does next: "press 2".
+    /// The instruction for the user's next input, such as "press 2" or "wait".
     func nextMove(_ state: ConsoleState) -> String {
         let hasMarks = state.feed?.log.marks.isEmpty == false
         let browserAction: Action = hasMarks ? .moveMessages : .markMessages
@@ -33,7 +33,7 @@ extension Tour.Step {
             let isDialogOfStep = state.lastAction == action && isAimedAtTarget(state)
             return isDialogOfStep ? move(in: dialog) : "press esc"
         }
-        // Return to live data, and leave any messages that this step does not need.
+        // First tell the user to return to live data, and to close the message browser if this step does not need it.
         if state.past.shownTime != nil || state.monitor.isPaused { return press(.pause, state) }
         if state.panel == .messages, state.feed?.isActive == true, !isBrowsing(state) { return press(.back, state) }
         if isBusy(state) { return "wait" }
@@ -127,7 +127,7 @@ extension Tour.Step {
         }
     }
 
-    /// The next move in a dialog that the step's action has opened.
+    /// The instruction for the user's next input in a dialog that this step's action has opened.
     private func move(in dialog: any Dialog) -> String {
         switch dialog {
         case let question as ConfirmDialog:

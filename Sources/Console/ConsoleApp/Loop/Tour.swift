@@ -12,7 +12,7 @@ import WarrenPanelKit
 struct Tour: Sendable {
     enum Step: CaseIterable, Sendable { case crash, restart, free, purge, sendBack, bind }
 
-    /// The queues of the demo's shop that the user repairs.
+    /// The three queues in the demo that have a problem for the user to fix.
     static let full = QueueID(vhost: "/", name: "invoices")
     static let stuck = QueueID(vhost: "/", name: "payments")
     static let deadLetters = QueueID(vhost: "/", name: "orders.eu.dlq")
@@ -20,7 +20,7 @@ struct Tour: Sendable {
     /// The exchange whose messages reach no queue, and the queue that should get them.
     static let unbound = (exchange: ObjectID(vhost: "/", name: "audit"), queue: "audit.tx")
 
-    /// How long the effect of a change may take to show: a consumer reconnects, and the monitor polls.
+    /// The maximum time for a change to become visible. It allows for a consumer to reconnect and for the next poll.
     private static let effectTime: Duration = .seconds(4)
 
     private var done: Set<Step> = []
@@ -73,7 +73,7 @@ struct Tour: Sendable {
         return row
     }
 
-    /// Marks the steps as done whose goal shows in the broker's state.
+    /// Marks a step as done if the broker's state shows that its goal has been reached.
     mutating func observe(_ state: ConsoleState) {
         let monitor = state.liveMonitor
         observeNodes(monitor)

@@ -7,7 +7,7 @@ struct Trail: Sendable {
     /// The panels that led to the open object, the last one at the end.
     private var way: [PanelID] = []
 
-    /// The panel to which closing the open object returns; nil to stay.
+    /// The panel to return to when the user closes the open object; nil to stay in the current panel.
     var origin: PanelID? { way.last }
 
     /// How the user leaves a panel.

@@ -29,7 +29,7 @@ extension ConsoleState {
         trail.record(step, from: self.panel, to: panel)
         let previousRequest = wantedQueues
         self.panel = panel
-        // Show what arrived while another panel was open.
+        // Update the rows with the data that arrived while another panel was open.
         updateRows()
         return [.monitor(.show(panel.resources))]
             + (wantedQueues == previousRequest ? [] : [.monitor(.list(wantedQueues))])
@@ -88,8 +88,8 @@ extension ConsoleState {
         return apply(mutation.willStart(self)) + [.perform(mutation)]
     }
 
-    /// Why a confirmed change must not be sent after all. The lock may have closed, or nodes may have gone, while the
-    /// dialog was open.
+    /// Why a confirmed change must not be sent after all; nil if it may be sent. While the dialog was open, the broker
+    /// may have been locked again or the cluster may have lost its majority.
     private func refusalToSend(_ mutation: Mutation) -> String? {
         if !mutation.onlyReads, let refusal = writeGuard.refusal(at: now) ?? lastAction.flatMap(majorityRefusal) {
             return "\(mutation.words.verb): \(refusal)"
@@ -114,7 +114,8 @@ extension ConsoleState {
 
     // MARK: Leaving
 
-    /// What is lost when this process ends; `nil` if nothing is.
+    /// A warning about the connections and messages of the embedded broker, which are affected when this process ends;
+    /// `nil` if there is nothing to warn about.
     var lossOnQuit: String? {
         guard isEmbedded else { return others.lossOnQuit }
         let monitor = liveMonitor

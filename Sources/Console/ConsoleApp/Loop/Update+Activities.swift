@@ -2,8 +2,8 @@ import WarrenPanelKit
 import WarrenQueuePanels
 
 extension ConsoleState {
-    /// The background work of all panels. Work that stops on a switch to another broker is less important, so it comes
-    /// last.
+    /// The background work of all panels, the most important first. Work that simply stops when the user switches to
+    /// another broker is the least important.
     var activities: [Activity] {
         let all = PanelID.inBackground.compactMap { $0.activity(self) }
         return all.filter { !$0.stopsOnSwitch } + all.filter(\.stopsOnSwitch)

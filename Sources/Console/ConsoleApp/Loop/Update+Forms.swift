@@ -5,8 +5,8 @@ package import WarrenPanelKit
 import WarrenTerminal
 
 extension ConsoleState {
-    /// Opens a form. If the broker refused the form's last change after the user had closed it, the fields show that
-    /// change again, with the broker's reason.
+    /// Opens a form. If the broker rejected this form's previous submission while the form was closed, the form opens
+    /// with the submitted values and the broker's reason.
     mutating func open(_ form: Form) {
         var form = form
         if let submission = sentForm, let reason = submission.form.refusal,
@@ -19,8 +19,8 @@ extension ConsoleState {
         dialog = form
     }
 
-    /// Sends the change of a submitted form. If it may have side effects that the form did not preview, they are
-    /// checked first, and the user may have to confirm them.
+    /// Sends the change of a submitted form. If the change may have side effects that the form did not preview, it goes
+    /// to the confirmation dialog instead, which checks for them and asks the user if there are any.
     fileprivate mutating func submit(_ mutation: Mutation, of form: Form) -> [Effect] {
         let isChecked = SideEffects.areRuledOut(for: mutation.changes) || hasPreviewed(mutation, in: form)
         let effects = isChecked ? send(mutation) : confirm(mutation, followsForm: true)

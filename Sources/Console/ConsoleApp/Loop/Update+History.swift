@@ -9,10 +9,10 @@ import WarrenReports
 
 /// Going back and forward in time.
 extension ConsoleState {
-    /// A requested time may be this far outside the stored history.
+    /// The maximum distance by which a requested time may lie before or after the stored history and still be shown.
     private static let travelTolerance = Duration.seconds(5)
 
-    /// The time on the screen: now, or that of an earlier state.
+    /// The time of the data on the screen: now, or an earlier time while the user views the past or a recording.
     package var viewedAt: Duration { playback?.position ?? past.shownTime ?? now }
 
     package func timeAxis(_ span: ChartSpan, about subject: String?) -> TimeAxis {
@@ -120,7 +120,7 @@ extension ConsoleState {
         updateRows()
     }
 
-    /// Returns to the present. The result is whether an earlier state was on the screen.
+    /// Switches the screen back to live data. Returns whether it was showing an earlier state.
     mutating func leavePast() -> Bool {
         guard let state = past.leave() else { return false }
         stopAndShow(state)

@@ -38,7 +38,7 @@ extension ConsoleState {
         return apply((dialog as? any PanelDialog)?.handle(key, self) ?? [])
     }
 
-    /// Records a ctrl-c, and returns whether it follows another one. The second always quits.
+    /// Records a ctrl-c, and returns whether it is the second in a row. A second ctrl-c always quits the console.
     private mutating func isSecondInterrupt(_ key: Key) -> Bool {
         let closesOrQuits = dialog != nil || action(for: key) == .quit
         let isInterrupt = key == .control("c") && closesOrQuits
@@ -49,7 +49,7 @@ extension ConsoleState {
         return now - interruptedAt <= Self.interruptTime
     }
 
-    /// Within this time after a ctrl-c that closed something, the next ctrl-c counts as the second.
+    /// The maximum time between two presses of ctrl-c for the second one to quit the console.
     private static let interruptTime: Duration = .seconds(2)
 
     /// Whether an input is a `y` that would confirm a dialog, but arrived together with other keys. That is how a

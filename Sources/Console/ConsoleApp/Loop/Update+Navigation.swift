@@ -1,7 +1,7 @@
 import WarrenConsoleKit
 import WarrenPanelKit
 
-/// Moving, opening, going back.
+/// Navigation: moving the selection, opening an object, and going back.
 extension ConsoleState {
     /// The lines of the open detail view, through which the navigation keys move.
     var detailLines: [ObjectDetail.Line] { openDetail?.lines ?? [] }
@@ -65,13 +65,13 @@ extension ConsoleState {
         return ref.panel == panel ? [] : show(ref.panel, by: .intoObject)
     }
 
-    /// Goes one step back: stops a bulk change, leaves the past, closes the open object, or clears marks or filters.
-    /// Never quits.
+    /// Handles the "back" key by doing the first of these that applies: stop a bulk change, return to live data, close
+    /// the open object, or clear the marks or filters. It never quits.
     mutating func back() -> [Effect] {
         if hasWaitingBulk {
             stopBulk()
         } else if leavePast() {
-            // Returning to the present was the step back.
+            // `leavePast()` has switched back to live data, so there is nothing more to do.
         } else if keyScope.isDetail {
             list.opened = nil
             if let origin = trail.origin { return show(origin, by: .back) }

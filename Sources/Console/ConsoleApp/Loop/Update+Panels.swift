@@ -4,7 +4,8 @@ import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenPanelKit
 
-/// The only way in which a panel changes the console.
+/// Calls into the panels and applies the effects that they return. This is the only way for a panel to change the
+/// console.
 extension ConsoleState {
     /// Lets `body` change a panel's state, and applies the effects that it returns. Returns nil if `body` does, which
     /// means that the panel did not handle the input.

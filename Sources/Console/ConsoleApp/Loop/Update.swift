@@ -12,18 +12,18 @@ import WarrenReports
 import WarrenTerminal
 
 extension ConsoleState {
-    /// How long the selection must rest before its detail is requested, so that moving through the list of a remote
-    /// broker does not request every queue on the way.
+    /// How long the selection must stay on one row before that object's details are requested. The delay keeps the
+    /// console from requesting every queue that the user scrolls past.
     static let restTime: Duration = .milliseconds(250)
     /// How often the ages on the screen are updated.
     static let ageStep: Duration = .milliseconds(500)
-    /// After this much time, all the short timers that a key press or a status message starts have expired.
+    /// The time after a key press or a status message by which all the short timers that it started have expired.
     private static let settlingTime: Duration = .seconds(6)
 
     /// How often to redraw ages that are shown in seconds. It is slightly more than a second, so that no extra frames
     /// are drawn if the broker answers every second anyway.
     private static let secondsTick: Duration = .milliseconds(1_100)
-    /// The age of a problem is shown in seconds until it reaches this value.
+    /// The age, in seconds, below which a problem's age is displayed in seconds and so has to be redrawn every second.
     private static let maxAgeInSeconds = 100.0
 
     /// Applies an event at a time of the monitor's clock, and returns the effects for the runner.
@@ -120,7 +120,8 @@ extension ConsoleState {
         status = StatusMessage(outcome: .failed, text: "Nothing was sent: the console has switched to \(other).")
     }
 
-    /// Brings the rows up to date with the monitor. With `hasSameLists`, only totals and nodes have changed.
+    /// Updates the rows from the monitor's data. Pass `hasSameLists` if only the totals and the nodes have changed, so
+    /// that the queues and the problems are not recomputed.
     mutating func updateRows(hasSameLists: Bool = false) {
         if !hasSameLists {
             updateProblems()
@@ -160,7 +161,8 @@ extension ConsoleState {
         return effects
     }
 
-    /// Reads the object of an open confirmation again if its figures are old or an option has changed.
+    /// If a confirmation dialog is open, requests its figures from the broker again when they are too old or the user
+    /// has toggled an option.
     private mutating func refreshConfirmation() -> [Effect] {
         guard var confirmation = dialog as? ConfirmDialog else { return [] }
         let ticket = nextTicket()

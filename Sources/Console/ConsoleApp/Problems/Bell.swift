@@ -40,12 +40,12 @@ struct Bell: Sendable {
 
     static let memory: Duration = .seconds(5 * 60)
     static let minGap: Duration = .seconds(30)
-    /// If new problems keep appearing, they are reported after this time anyway.
+    /// The maximum time for which new problems are collected. They are then reported even if more keep appearing.
     static let maxWait: Duration = .seconds(20)
-    /// How long after connecting the diagnosis may take to find a problem that already existed.
+    /// The maximum time, after connecting, that the diagnosis may need to find a problem that already existed.
     private static let firstLook: Duration = .seconds(90)
-    /// The broker does not say when a limit was reached. Such a problem counts as pre-existing if it is found this soon
-    /// after connecting.
+    /// The broker does not report when a limit was reached. Such a problem counts as pre-existing if it is found within
+    /// this many seconds after connecting.
     private static let limitGraceSeconds = 10.0
 
     /// The status message about the last notification.

@@ -5,7 +5,7 @@ import WarrenReports
 
 /// Keeps the events of all brokers in `events.jsonl`, so that they survive a restart of the console.
 struct EventFile: Sendable {
-    /// Above this many bytes, the file is rotated to `events.jsonl.1`, replacing the previous one.
+    /// The maximum file size in bytes. A larger file is renamed to `events.jsonl.1`, replacing any file of that name.
     private static let maxSize = 500_000
 
     private struct Line: Codable {

@@ -21,7 +21,7 @@ struct Recorder {
         if isLast { state.past.finishPendingMoment() }
         defer { if isLast { writer?.close() } }
         try writer?.add(state.past, newEvents, of: state.brokerName)
-        // The file is taken here and put back only if the write succeeds.
+        // `take()` sets `events` to nil. It is set again only after a successful write, so a failing file is dropped.
         guard !newEvents.isEmpty, let file = events.take() else { return }
         try file.append(newEvents, of: state.brokerName)
         events = file

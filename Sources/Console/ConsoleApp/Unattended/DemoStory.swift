@@ -25,14 +25,14 @@ package struct DemoStory {
     /// How much of the timeline the printed screen shows before and after the crash, in milliseconds.
     private static let timeBeforeCrash = 3_000.0
     private static let timeAfterCrash = 6_000.0
-    /// With fewer nodes, a crash leaves no majority.
+    /// The minimum cluster size for the step that crashes a node. A smaller cluster would lose its majority.
     private static let minNodes = 3
     private static let newQueue = QueueID(vhost: "/", name: "reports")
 
     private let console: UnattendedConsole
     private let say: (String) -> Void
 
-    /// Tells the story on the demo's broker. A read-only console shows only the overview.
+    /// Runs the script on the demo's broker. On a read-only console it only shows the overview.
     ///
     /// - Parameter say: Receives the output: a single line, or a whole screen as one string.
     /// - Throws: ``Failure``, or `CancellationError`.

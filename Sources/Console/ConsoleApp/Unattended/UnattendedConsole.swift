@@ -83,7 +83,7 @@ package final class UnattendedConsole {
 
     // MARK: Changes
 
-    /// Reads what a purge would delete.
+    /// Prepares the purge of a queue, and reads from the broker what it would delete. Nothing is changed yet.
     ///
     /// - Throws: ``Refusal`` if the queue cannot be purged, and the endpoint's error if it cannot be read.
     package func planPurge(of id: QueueID, keepingCopy: Bool) async throws -> Plan {

@@ -2,7 +2,7 @@ package import WarrenTerminal
 
 /// The screen rows of the panel and of the parts around it: the header, the tabs, the status message and the footer.
 package struct ChromeLayout: Hashable, Sendable {
-    /// The smallest screen that is drawn.
+    /// The minimum screen size. A smaller terminal shows only "terminal too small".
     package static let smallest = Size(columns: 40, rows: 10)
 
     /// The row that shows the endpoint, its health and the age of the data.
@@ -17,7 +17,7 @@ package struct ChromeLayout: Hashable, Sendable {
     /// The row of the key hints.
     package let footer: Int
 
-    /// Shorter screens have no row for running work.
+    /// The minimum screen height at which the progress of background work gets a row of its own.
     private static let minRowsForActivity = 16
 
     package init(_ size: Size) {

@@ -23,7 +23,7 @@ package struct StatusMessage: Hashable, Sendable {
 
     package static func note(_ text: String) -> StatusMessage { StatusMessage(outcome: .note, text: text) }
 
-    /// How long it is shown once its outcome is known. Bad news stays longer.
+    /// How long the message is shown once its outcome is known. Warnings and failures stay longer than other messages.
     package var lifetime: Duration { outcome == .warning || outcome == .failed ? .seconds(120) : .seconds(20) }
 
     /// The message as it is drawn, with a sign for its outcome.

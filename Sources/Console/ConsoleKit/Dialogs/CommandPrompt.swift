@@ -7,9 +7,10 @@ package protocol CommandCompleting {
     func takesArgument(_ name: String) -> Bool
 }
 
-/// The line after `:` while it is typed: editing, completion by Tab, earlier lines by the arrows.
+/// The command line that opens when the user presses `:`. Tab completes the text, and the up and down arrows recall
+/// earlier commands.
 package struct CommandPrompt: Hashable, Sendable {
-    /// The result of a key.
+    /// What a key press does to the prompt: it stays open, is cancelled, or submits its line to be run.
     package enum Outcome: Hashable { case stays, cancelled, run(String) }
 
     /// The completions that Tab cycles through.
@@ -35,7 +36,7 @@ package struct CommandPrompt: Hashable, Sendable {
     /// Creates a prompt with an empty line.
     package init(history: CommandHistory = CommandHistory()) { self.history = history.lines }
 
-    /// Handles a key.
+    /// Edits, completes or recalls the line for a key press, and returns what happens to the prompt.
     package mutating func press(_ key: Key, candidates: some CommandCompleting) -> Outcome {
         switch key {
         case .escape, .control("c"): return .cancelled

@@ -38,8 +38,8 @@ package enum DialogLine {
         }
     }
 
-    /// The lines to show in `rows` rows. If some text does not fit, they contain the requested page of the text, and
-    /// `note` says so for the bottom border.
+    /// Returns the lines to show in a dialog that is `rows` high. If the text does not all fit, only the requested page
+    /// of it is included, and `note` is a hint for the bottom border, such as "page 2 of 3".
     fileprivate static func page(_ page: Int?, of lines: [DialogLine], rows: Int) -> (
         lines: [DialogLine], note: String?
     ) {
@@ -94,8 +94,8 @@ package enum DialogLine {
         return Array(lines.dropFirst(first).prefix(rows))
     }
 
-    /// Removes lines of text on the shortest screens. The second line, which names the vhost and the endpoint, is
-    /// removed first.
+    /// Removes up to three remaining lines of text, for a very short screen. `texts` holds their indices. The second
+    /// line, which names the vhost and the endpoint, is removed first, and the first line last.
     private static func fit(removing texts: [Int], from lines: [DialogLine], rows: Int) -> [DialogLine] {
         var lines = lines
         let removalOrder = [1, 2, 0]
@@ -199,7 +199,7 @@ extension Canvas {
     private static let minDialogWidth = 32
     private static let maxSentenceWidth = 64
 
-    /// The widest inside of a dialog that leaves one free column on each side of the screen.
+    /// The maximum inner width of a dialog. It leaves one free column between the dialog and each edge of the screen.
     private var maxDialogWidth: Int { size.columns - Self.dialogBorderColumns - 2 }
 
     /// The width to which a dialog wraps its sentences.

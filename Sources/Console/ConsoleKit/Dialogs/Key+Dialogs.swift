@@ -32,8 +32,8 @@ extension Key {
         }
     }
 
-    /// The first line on the screen after this key, in a text of `count` lines of which `rows` are shown. Nil if the
-    /// key closes the text.
+    /// Returns the index of the first visible line after this key scrolls a text. The text has `count` lines, of which
+    /// `rows` are visible starting at `top`. Returns nil if the key closes the text.
     package func scroll(_ top: Int, rows: Int, count: Int) -> Int? {
         if closesMenu || self == .enter { return nil }
         let wanted =

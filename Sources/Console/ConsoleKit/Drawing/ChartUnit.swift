@@ -4,7 +4,7 @@ import WarrenBasics
 package enum ChartUnit {
     case count, perSecond, bytes, bytesPerSecond
 
-    /// Counts from this size on are abbreviated on a scale.
+    /// The minimum count that is abbreviated in the labels of a chart's scale.
     private static let minAbbreviatedCount = 1e7
 
     private var isBytes: Bool { self == .bytes || self == .bytesPerSecond }

@@ -13,7 +13,8 @@ package struct LineChart {
     /// The dots that are set in a cell, and the index of the line whose colour it has.
     private typealias DotCell = (dots: UInt32, line: Int)
 
-    /// A spike is at least three times as high as the usual values, and covers at most a fifth of the chart's width.
+    /// Values count as a spike if they are more than `spikeFactor` times as high as the usual values, and cover at most
+    /// `1 / spikeShare` of the chart's width.
     private static let spikeFactor = 3.0
     private static let spikeShare = 5
     /// When a spike is cut off, the scale ends at this multiple of the usual values.

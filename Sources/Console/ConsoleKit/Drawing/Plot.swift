@@ -17,13 +17,13 @@ package struct Plot {
         }
     }
 
-    /// A chart needs this many rows to have labels on its scale.
+    /// The minimum height, in rows, at which a chart has labels on its scale.
     private static let labelledRows = 2
-    /// A chart needs this many rows to have a time axis.
+    /// The minimum height, in rows, at which a chart has a time axis.
     private static let axisRows = 4
-    /// A narrower chart has neither labels nor a time axis.
+    /// The minimum width, in columns, at which a chart has scale labels and a time axis.
     private static let minLabelledColumns = 24
-    /// In a narrower area, the names of the lines have no coloured dot.
+    /// The minimum width, in columns, at which the legend shows a coloured dot before the name of each line.
     private static let minDottedColumns = 30
     /// How many values of a line are compared to decide whether it is flat.
     private static let flatnessSamples = 120
@@ -73,7 +73,8 @@ package struct Plot {
             let phrases: [Phrase] = [(name, line.role), (figure, .text)]
             pen = canvas.put(phrases, column: pen, row: area.row, end: area.endColumn, gap: 1) + 1
         }
-        // Only the first phrase is ever truncated. Make it an empty one, so that a remark is whole or left out.
+        // `put` truncates only its first phrase. Pass an empty one first, so that each remark is either drawn in full
+        // or left out.
         canvas.put([("", .dim)] + remarks, column: pen, row: area.row, end: area.endColumn)
     }
 
@@ -94,8 +95,8 @@ package struct Plot {
         return chartArea
     }
 
-    /// Draws each line of the plots in a row of its own, with its trend. Use it in an area that is too short for a
-    /// chart.
+    /// Draws the plots as a list, with one row for each figure: its name, its latest value and a sparkline. Use it in
+    /// an area that is too short for a chart.
     package static func list(_ plots: [Plot], in area: Rect, _ canvas: inout Canvas) {
         let entries = plots.flatMap { plot in plot.lines.map { (line: $0, unit: plot.unit) } }.prefix(max(0, area.rows))
         let figureWidth = max(minFigureWidth, entries.widest { $0.unit.figure($0.line.latest) })

@@ -24,7 +24,7 @@ package enum ChartSpan: String, CaseIterable, Sendable {
 
 /// Converts samples to the points of a chart.
 @usableFromInline package enum TimeSeries {
-    /// A gap of more than this many sampling intervals means that samples are missing.
+    /// The maximum gap between two samples, in sampling intervals. A longer gap means that samples are missing.
     private static let maxGapIntervals = 3.0
     /// The shortest sampling interval that is assumed. RabbitMQ updates its statistics this often.
     private static let minIntervalSeconds = 5.0

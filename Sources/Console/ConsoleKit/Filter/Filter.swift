@@ -14,7 +14,7 @@ package import WarrenPattern
 ///
 /// `!` before any term inverts it. A value that the broker does not provide passes no comparison, inverted or not.
 package struct Filter<Item>: Sendable {
-    /// As typed.
+    /// The filter exactly as the user typed it.
     package let text: String
     let terms: [FilterTerm]
     /// The accessors for everything that a term can compare: first the filter fields, then the columns.
@@ -66,7 +66,7 @@ package struct Filter<Item>: Sendable {
     /// Whether everything passes.
     package var isEmpty: Bool { terms.isEmpty }
 
-    /// The text to look for, if that is the whole filter.
+    /// The search text, if the filter consists of a single plain text term; otherwise nil.
     package var onlyText: (text: String, isInverse: Bool)? {
         guard terms.count == 1, case .contains(let text) = terms[0].test else { return nil }
         return (text, terms[0].isInverse)

@@ -7,6 +7,6 @@ package struct FilterError: Error, Hashable, Sendable, CustomStringConvertible {
     /// What is expected there.
     package var expected: String
 
-    /// `column 7: 'abc' is no number; expected a number such as 1000, 10k or 2M`
+    /// The whole message, in the form `column 7: PROBLEM; expected EXPECTED`.
     package var description: String { "column \(column): \(problem); expected \(expected)" }
 }

@@ -3,7 +3,7 @@ import WarrenPattern
 
 /// Reads the terms of a filter.
 struct FilterParser {
-    /// Something that a term can compare. The help lists its first name.
+    /// A field or a column that a filter term can compare with a value. The help lists it under its first name.
     struct Field {
         let names: [String]
         let kind: FilterKind

@@ -69,7 +69,7 @@ package struct Column<Item>: Sendable {
     }
 }
 
-/// The place of a column in a table.
+/// How a table sizes, aligns and positions a column.
 struct ColumnLayout {
     var width = 0
     var priority = 0
@@ -78,7 +78,7 @@ struct ColumnLayout {
     var isName = false
     /// Alternative widths. Each applies to tables that are at least `table` cells wide.
     var wider: [(table: Int, width: Int)] = []
-    /// Narrower tables leave the column out.
+    /// The minimum table width, in cells, at which the column is shown.
     var minTableWidth = 0
     /// Whether the cells are meters or sparklines, which fill any width.
     var isChart = false
@@ -207,16 +207,16 @@ extension Column {
     /// Sets alternative widths. Each applies to tables that are at least `table` cells wide.
     package func wider(_ widths: (table: Int, width: Int)...) -> Self { with { $0.layout.wider = widths } }
 
-    /// Narrower tables leave the column out.
+    /// Hides the column in tables that are narrower than `tableWidth` cells.
     package func minTableWidth(_ tableWidth: Int) -> Self { with { $0.layout.minTableWidth = tableWidth } }
 
     /// Places the column before the name.
     package var leading: Self { with { $0.layout.isBeforeName = true } }
 
-    /// The column is left out while all its cells are empty.
+    /// A copy of the column that is hidden while all its cells are empty.
     package var hiddenIfEmpty: Self { with { $0.layout.hidesIfEmpty = true } }
 
-    /// Drops other columns before a name is truncated.
+    /// A copy of the name column for which the table drops other columns rather than truncate a name.
     package var keptWhole: Self { with { $0.layout.keepsWhole = true } }
 
     package func titled(_ title: String) -> Self { with { $0.title = title } }

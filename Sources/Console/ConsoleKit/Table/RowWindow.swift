@@ -1,4 +1,4 @@
-/// The rows of a list that are on the screen: from `top` on, with the selected one among them.
+/// The scroll position of a list. The visible rows start at `top` and always include the selected row.
 package struct RowWindow: Hashable, Sendable {
     /// The first row on the screen.
     package private(set) var top = 0

@@ -4,8 +4,8 @@ import WarrenTerminal
 /// full titles, then to further columns, and last to texts that would be truncated.
 extension Table {
     private static var standardWidth: Int { 80 }
-    /// In a table at least this wide, columns with a priority number up to ``mainPriority`` are kept even if names must
-    /// be truncated to make room.
+    /// The minimum table width at which the main columns, whose priority number is at most ``mainPriority``, are kept
+    /// even if names must be truncated to make room for them.
     private static var narrowWidth: Int { 70 }
     private static var mainPriority: Int { 1 }
     /// The maximum width to which a text column may grow at the expense of other columns.
@@ -18,12 +18,12 @@ extension Table {
     private static var maxChartWidth: Int { 24 }
     /// The maximum padding that a column gets beyond the width that it needs.
     private static var maxPadding: Int { 3 }
-    /// In a wide table, the name may take half of the width less this many cells: 40 cells in a table of 120.
+    /// In a wide table, the name column may grow to `width / 2 - nameShareDeduction` cells: 40 in a table of 120.
     private static var nameShareDeduction: Int { 20 }
-    /// A column before the name grows to at most the table's width divided by this: 10 cells in a table of 120.
+    /// A column before the name may grow to `width / leadingShareDivisor` cells: 10 in a table of 120.
     private static var leadingShareDivisor: Int { 12 }
-    /// A text column up to this width never starts narrower than declared, so that the table does not shift when a
-    /// state changes.
+    /// The maximum declared width at which a text column keeps that width even if its texts are shorter, so that the
+    /// table does not shift when a state changes. A wider text column may shrink to fit its texts.
     private static var maxFixedTextWidth: Int { 12 }
 
     func longest(_ index: Int) -> Int { longestCells.indices.contains(index) ? longestCells[index] : 0 }
@@ -98,8 +98,8 @@ extension Table {
         places.reduce(width) { $0 - widths[$1] - 1 }
     }
 
-    /// The initial column widths, in display order. Columns are widened for long texts and full titles, as far as that
-    /// pushes out no column that an 80-column screen would show.
+    /// The initial column widths, in display order. A column is widened for a long text or its full title, but only if
+    /// every column that an 80-column screen would show still fits.
     private func initialWidths(width: Int) -> [Int] {
         let order = order
         let baseWidth = min(width, Self.standardWidth)
@@ -149,8 +149,8 @@ extension Table {
         return max(minWidth, titleWidth, textWidth)
     }
 
-    /// Gives columns their wanted widths, the smallest increase first. An essential column grows only if all essential
-    /// columns still fit. The others change only in a wide table.
+    /// Gives columns their wanted widths, starting with the smallest increase. A column in `essentialPlaces` grows only
+    /// if all essential columns still fit. The other columns are resized only in a table wider than 80 cells.
     private func granting(_ wantedWidths: [Int], from currentWidths: [Int], keeping essentialPlaces: [Int], width: Int)
         -> [Int]
     {
@@ -169,7 +169,7 @@ extension Table {
         return widths
     }
 
-    /// The cells of a text column that neither its longest text nor its title needs; 0 for other columns.
+    /// The width of a text column, in cells, that neither its longest text nor its title needs; 0 for other columns.
     private func unusedWidth(of index: Int, currentWidth: Int) -> Int {
         let column = columns[index]
         guard column.holdsText, currentWidth > Self.stateWidth else { return 0 }

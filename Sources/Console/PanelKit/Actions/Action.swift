@@ -23,7 +23,8 @@ package final class Action: Sendable {
     package let needsSelection: Bool
     /// Further conditions. If one is not met, the action is greyed out and pressing its key shows the reason.
     package let needs: [Precondition]
-    /// Its position in the footer, the lowest rank first; nil if the footer does not show it.
+    /// Its position in the footer, with lower ranks first; nil if the footer does not show it. An action of rank 0 is
+    /// always shown, at the right end.
     package let footerRank: Int?
     /// Whether its command accepts the name of an object, as in `:delete NAME`, and what it does with that object.
     package let naming: Naming

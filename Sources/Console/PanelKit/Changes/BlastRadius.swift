@@ -4,7 +4,7 @@ package import WarrenConsoleKit
 
 /// What a change would affect, read from the broker shortly before the user confirms it.
 package struct BlastRadius: Sendable {
-    /// Above this number of messages, the user must type the queue's name.
+    /// The maximum number of messages that a change may destroy without the user having to type the queue's name.
     package static let typedNameLimit = 10_000
     /// A change cannot be confirmed with figures older than this, because a queue may have filled up since.
     package static let maxAge: Duration = .seconds(60)

@@ -4,7 +4,7 @@ package import WarrenManagementModel
 package import WarrenMessagesModel
 package import WarrenMonitor
 
-/// What a mutation or a request can use on one broker.
+/// The clients and services of one broker that a mutation or a panel's request can use to do its work.
 package struct BrokerServices: Sendable {
     package let endpoint: PollingClient.Endpoint
     /// The client that polls the broker. It also runs the confirm probe.
@@ -45,7 +45,7 @@ package struct BrokerServices: Sendable {
 
     package func worker<Kind: Worker>(_ type: Kind.Type) -> Kind { workers.worker(type, self) }
 
-    /// The endpoint as the protocol of an optional feature.
+    /// Casts the endpoint to the protocol of an optional feature.
     ///
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the endpoint does not support the feature.
     package func endpoint<Feature>(as _: Feature.Type) throws(EndpointError) -> Feature {

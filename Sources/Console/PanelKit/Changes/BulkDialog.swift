@@ -13,7 +13,7 @@ package struct BulkDialog: Sendable {
     /// The changes and their description.
     package struct Variant: Sendable {
         package let mutations: [Mutation]
-        /// Why the number of queues must be typed; nil if a key is enough.
+        /// Why the user must type the number of queues to confirm; nil if a single key press is enough.
         package var typingReason: String?
         /// Describes what the changes do. `age` says how old the figures are.
         package let words: @Sendable (_ age: String) -> [String]
@@ -41,7 +41,7 @@ package struct BulkDialog: Sendable {
     /// The undo that these changes carry out; nil if they are not an undo.
     package let undo: Undo?
     package let openedAt: Duration
-    /// The request for the side effects; nil until it is sent.
+    /// Identifies the request that reads the side effects from the broker; nil until that request is sent.
     package var ticket: Ticket?
     package var lookup: ConfirmDialog.Lookup
     package private(set) var focus = Focus.cancel
@@ -106,7 +106,7 @@ package struct BulkDialog: Sendable {
             + (alternative == nil ? [] : [.option])
     }
 
-    /// Handles a key.
+    /// Moves the focus, toggles "keep a copy" or edits the typed number, and returns what happens to the dialog.
     package mutating func press(_ key: Key, at now: Duration) -> ConfirmDialog.Outcome {
         let isPastDelay = now - openedAt >= .confirmDelay
         switch (key, focus) {

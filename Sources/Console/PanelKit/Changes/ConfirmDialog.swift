@@ -10,7 +10,7 @@ package import WarrenTerminal
 /// lost, the user must type the queue's name. Neither pasted text nor a repeat of the key that opened the dialog can
 /// confirm it (see `Duration.confirmDelay`).
 package struct ConfirmDialog: Sendable {
-    /// If the object was read longer ago than this, it is read again.
+    /// The maximum age of the figures in the dialog. Once they are older, the object is read from the broker again.
     static let maxRadiusAge: Duration = .seconds(5)
 
     /// What can have the focus.
@@ -21,11 +21,11 @@ package struct ConfirmDialog: Sendable {
 
     /// The state of the request that reads what the change would affect.
     package enum Lookup: Sendable {
-        /// It is being read.
+        /// The broker has not answered yet.
         case pending
-        /// It was read.
+        /// The broker has reported what the change would affect.
         case known(BlastRadius)
-        /// It could not be read: nothing can be confirmed.
+        /// The request failed, so the change cannot be confirmed.
         case failed(EndpointError)
 
         package init(_ result: Result<BlastRadius, EndpointError>) {
@@ -73,11 +73,11 @@ package struct ConfirmDialog: Sendable {
         return mutation.options.filter { radius.allowsOptions || !$0.isCondition }
     }
 
-    /// The index of the "keep a copy" switch, or of any other first switch that is not a condition. As a shortcut,
-    /// Space toggles it while a button has the focus, because Tab reaches the buttons first.
+    /// The index of the first option that is not a condition, usually "keep a copy"; nil while the name must be typed.
+    /// Tab reaches the options only after the buttons, so Space toggles this option even while a button has the focus.
     package var copyOption: Int? { focusOrder.contains(.name) ? nil : options.firstIndex { !$0.isCondition } }
 
-    /// The change to send, with the way to undo it.
+    /// The change to send. It includes the steps that undo it, once those are known.
     package var confirmed: Mutation {
         if case .known(let radius) = lookup { mutation.confirmed(after: radius) } else { mutation }
     }
@@ -146,7 +146,8 @@ package struct ConfirmDialog: Sendable {
         if typingReason == nil, focus == .name { focus = .cancel }
     }
 
-    /// Whether the object should be read again. If so, the request counts as in flight from then on.
+    /// Returns whether the object should be read from the broker again. If so, it also records that the request with
+    /// `ticket` is in flight, and the caller must send that request.
     package mutating func beginRereadIfDue(at now: Duration, ticket: Ticket) -> Bool {
         let needsReading =
             if case .known(let radius) = lookup { now - radius.readAt > Self.maxRadiusAge } else { isSwitched }
@@ -156,10 +157,10 @@ package struct ConfirmDialog: Sendable {
         return true
     }
 
-    /// The result of a key.
+    /// What a key press does to the dialog: it stays open, is cancelled, or confirms the change.
     package enum Outcome: Hashable { case stays, cancelled, confirmed }
 
-    /// Handles a key.
+    /// Moves the focus, toggles an option or edits the typed name, and returns what happens to the dialog.
     package mutating func press(_ key: Key, at now: Duration) -> Outcome {
         refusedPaste = false
         let isPastDelay = now - openedAt >= .confirmDelay

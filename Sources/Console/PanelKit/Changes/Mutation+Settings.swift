@@ -8,7 +8,7 @@ import WarrenMonitor
 // What the panels of users, permissions, vhosts, parameters and definitions share.
 
 extension Mutation {
-    /// Removes one setting, after a confirmation that shows the result of `read`.
+    /// Creates the change that removes one setting. Its confirmation dialog shows the result of `read`.
     package static func clear(
         _ noun: String, _ id: Setting.ID, title: String? = nil,
         read: @escaping @Sendable (any Inspecting) async throws(EndpointError) -> BlastRadius
@@ -32,7 +32,7 @@ extension PanelContext {
 
 }
 
-/// The limits of a user or of a vhost, as a form has changed them.
+/// The changes that the user has made in a form to the limits of a user or a vhost.
 package struct LimitChanges: Hashable, Sendable {
     /// The limits that get a new value, and those that are removed.
     package private(set) var changed: [LimitInfo] = []

@@ -28,7 +28,7 @@ package struct Mutation: Sendable {
     /// Whether the change's form previews the result of ``readBlastRadius``, so that no separate confirmation is
     /// needed.
     package var hasPreview: Bool
-    /// Switches in the confirmation.
+    /// The options that the user can toggle in the confirmation dialog.
     package var options: [Option]
     /// What the monitor must poll while the user confirms.
     package var resources: Set<Resource>
@@ -102,7 +102,8 @@ package struct Mutation: Sendable {
     /// Identifies the changes that other parts of the console treat specially, regardless of how they are carried out.
     package enum Kind: Sendable { case purge, conversion, other }
 
-    /// Work that takes long, and that ends cleanly when it is cancelled. One of each kind runs at a time.
+    /// Identifies a kind of long-running change that stops cleanly when it is cancelled. Only one job of each kind runs
+    /// at a time.
     package struct Job: Hashable, Sendable {
         let name: String
 
@@ -111,9 +112,9 @@ package struct Mutation: Sendable {
 
     /// How a change is described to the user.
     package struct Words: Hashable, Sendable {
-        /// "purge", "publish to".
+        /// The action as a verb, such as "purge" or "publish to".
         package let verb: String
-        /// "Purging", "Publishing to".
+        /// The verb while the change is in progress, such as "Purging" or "Publishing to".
         package let inProgress: String
         /// The kind of its target: "queue".
         package let noun: String
@@ -179,7 +180,7 @@ package struct Mutation: Sendable {
         }
     }
 
-    /// Runs ``perform``.
+    /// Runs ``perform``, and returns its value or its error as a `Result`.
     package func run(_ context: BrokerServices) async -> Result<MutationResult, EndpointError> {
         do throws(EndpointError) { return .success(try await perform(context)) } catch { return .failure(error) }
     }
@@ -200,7 +201,7 @@ extension Mutation: Hashable {
 
 /// The changes that undo another change.
 package struct Undo: Sendable {
-    /// The object that comes back.
+    /// The object that the undo restores.
     package let target: ObjectID
     /// What the undo key does, for the status message: "declares it again".
     package let hint: String
@@ -235,8 +236,8 @@ package struct Undo: Sendable {
 }
 
 extension Mutation {
-    /// The same change, marked so that its form previews the effects. If the preview was not shown in time, any warning
-    /// leads to a confirmation.
+    /// The same change with ``hasPreview`` set, so that its form shows the effects. If the user submits the form before
+    /// there was time to read the preview, a confirmation dialog shows any warnings instead.
     package var withPreview: Mutation {
         var mutation = self
         mutation.hasPreview = true

@@ -23,7 +23,7 @@ extension Form {
         package private(set) var isSecret = false
         /// Whether the first character typed replaces the text.
         private var isSuggestion = false
-        /// What the user had typed before completing; nil if the last key did not complete.
+        /// The text that the user had typed before a completion replaced it; nil once the user edits the text again.
         private var stem: String?
         /// Earlier entries that ctrl-p recalls, in the order in which it recalls them.
         private var earlier: [String] = []
@@ -63,7 +63,7 @@ extension Form {
             return true
         }
 
-        /// A password.
+        /// A field for a password, whose text is shown as stars.
         package static func secret(_ key: FieldKey) -> Field {
             var field = Field.text(key)
             field.isSecret = true
@@ -97,7 +97,7 @@ extension Form {
             return field
         }
 
-        /// Makes the choice that the other fields suggest.
+        /// Selects the choice that is derived from the other fields, unless the user has already chosen one.
         package mutating func follow(_ fields: [Field]) {
             guard let lead, case .choice(let choices, _) = value else { return }
             value = .choice(choices, lead(fields).flatMap(choices.firstIndex) ?? 0)
@@ -112,7 +112,7 @@ extension Form {
             return field
         }
 
-        /// Maximum characters of a text.
+        /// The maximum length of a text field, in characters.
         package static var maxText: Int { 50_000 }
 
         /// Whether a text field can hold `text` unchanged. A field silently drops newlines, tabs, and anything beyond
@@ -212,7 +212,7 @@ extension Form {
         }
     }
 
-    /// The names that a field completes. The user may still type another one.
+    /// The source of the names that a field offers as completions. The user may still type any other name.
     package struct Names: Sendable {
         /// What must be polled while the form is open.
         package var resources: Set<Resource>

@@ -27,7 +27,7 @@ package struct Form: Sendable {
     package private(set) var usesAMQP = false
     /// Whether the form affects the broker that is on the screen. False for a form about another broker.
     package var changesBroker = true
-    /// What the change is about, as sentences above the fields.
+    /// Sentences that describe the change. They are shown above the fields.
     package var summary: [String] { summarize(fields) }
     private var summarize: @Sendable ([Field]) -> [String] = { _ in [] }
     package private(set) var openedAt: Duration
@@ -77,7 +77,7 @@ package struct Form: Sendable {
     /// The focused field; nil on a button.
     package var focused: Field? { fields.indices.contains(focus) ? fields[focus] : nil }
 
-    /// What must be polled to complete names.
+    /// The broker data that the monitor must poll, so that the fields can offer names as completions.
     package var resources: Set<Resource> { Set(fields.flatMap { $0.names?.resources ?? [] }) }
 
     /// The error that prevents sending; nil if there is none.
@@ -90,10 +90,10 @@ package struct Form: Sendable {
         }
     }
 
-    /// The names that the right arrow puts into the focused field, one after the other.
+    /// The completions for the focused field. Each press of the right arrow key inserts the next one.
     package func completions(_ monitor: MonitorState) -> [String] { focused?.completions(fields, monitor) ?? [] }
 
-    /// The result of a key.
+    /// What a key press does to the form: it stays open, is cancelled, or is completed.
     package enum Outcome {
         case stays, cancelled
         case done(FormSequel)

@@ -52,7 +52,7 @@ package protocol ListArranger: Sendable {
     /// Whether the broker has left out objects because of a filter.
     func isFiltered(_ monitor: MonitorState) -> Bool
 
-    /// The parts of the list's title: how many objects are listed, and which filter applies.
+    /// The parts of the list's title. They say how many objects are listed, and which filter applies.
     func summary(_ scope: ListScope, _ state: any PanelContext) -> [(String, ThemeRole)]
 
     /// The totals of all objects that pass the filter, if they are known although only a page is loaded.

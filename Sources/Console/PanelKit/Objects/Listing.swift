@@ -12,11 +12,11 @@ package final class Listing: Sendable {
     package let arranger: any ListArranger
     /// What the list can be sorted by.
     package let sortKeys: [SortKey]
-    /// The order that the list begins with.
+    /// The sort order of the list until the user chooses another.
     package let firstOrder: ListOrder
     /// The action that creates an object, which an empty list suggests; nil for none.
     package let creating: Action?
-    /// How to create an object if no action does, for an empty list; nil for no hint.
+    /// A hint that an empty list shows on how to create an object, for a panel that has no action to do so.
     package let emptyHint: String?
     /// The explanation of the selected row.
     package let words: @Sendable (any PanelContext) -> RowDescription?

@@ -10,7 +10,7 @@ extension MonitorState {
         return user.name
     }
 
-    /// What permissions hide from a panel, as text; nil if nothing is known to be hidden.
+    /// A note that says which objects the user's permissions hide from a panel; nil if nothing is known to be hidden.
     package func hidden(from panel: PanelID) -> String? {
         switch panel.hides {
         case .nothing: return nil

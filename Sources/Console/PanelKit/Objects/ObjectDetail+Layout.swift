@@ -10,7 +10,8 @@ extension ObjectDetail {
     static let columnGap = 3
     private static let minWrapWidth = 10
     private static let maxWrappedLines = 40
-    /// A column may be this many rows taller than an even share, so that it can end between two sections.
+    /// The maximum number of rows by which a column may exceed the average column height, so that it can end between
+    /// two sections.
     private static let maxExtraRows = 6
 
     /// Adds a sentence, which ``wrapped(to:)`` breaks into lines.
@@ -54,7 +55,7 @@ extension ObjectDetail {
         let evenShare = max(1, (lines.count + count - 1) / count)
         let firstHeight = max(1, min(evenShare, maxRows))
         let lastHeight = min(maxRows, evenShare + Self.maxExtraRows)
-        // A blank line at a column break takes no row, so fewer rows than an even share may be enough.
+        // Try increasing heights until the lines fit in `count` columns that break between sections.
         for height in stride(from: firstHeight, through: lastHeight, by: 1) {
             let columns = columnsOfParts(height: height)
             if columns.count <= count { return columns }

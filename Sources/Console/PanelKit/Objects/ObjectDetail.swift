@@ -17,7 +17,7 @@ package struct ObjectDetail: Sendable {
         package var link: Link? { if case .row(_, _, let link) = self { link } else { nil } }
     }
 
-    /// What the user can open or unbind from a line.
+    /// What the user can do with a line: open the object that it names, or remove the binding that it shows.
     package struct Link: Hashable, Sendable {
         /// The binding that the line shows, which the user can remove.
         package var binding: BindingInfo?
@@ -32,7 +32,7 @@ package struct ObjectDetail: Sendable {
     package var lines: [Line]
     /// The display name of the object; nil to use its name.
     package var title: String?
-    /// Whether its lines are too long to flow in columns.
+    /// Whether the lines need the whole width, so that they must not be arranged in several columns side by side.
     package var needsWholeWidth = false
 
     package mutating func head(_ text: String) {
@@ -45,7 +45,7 @@ package struct ObjectDetail: Sendable {
         lines.append(.figure(label, value ?? Figures.notProvided, value == nil ? .dim : role))
     }
 
-    /// Adds yes or no.
+    /// Adds a Boolean value, shown as "yes" or "no".
     package mutating func add(_ label: String, flag: Bool?) { add(label, flag.map { $0 ? "yes" : "no" }) }
 
     /// Adds a counter with its rate.
@@ -53,7 +53,7 @@ package struct ObjectDetail: Sendable {
         add(label, measured.map { "\($0.value.grouped)  \(Figures.rate($0.rate))/s" }, role)
     }
 
-    /// Adds every argument on a line of its own, by name.
+    /// Adds a section with one line for each argument, sorted by name.
     package mutating func add(arguments: [String: JSONValue], _ title: String) {
         guard !arguments.isEmpty else { return }
         head(title)
@@ -75,7 +75,7 @@ package struct ObjectDetail: Sendable {
         }
     }
 
-    /// Adds consumers, one a line.
+    /// Adds a section with one line for each consumer.
     package mutating func add(consumers: [ConsumerInfo]?) {
         guard let consumers else { return }
         head("CONSUMERS \(consumers.count)")
@@ -88,7 +88,7 @@ package struct ObjectDetail: Sendable {
         }
     }
 
-    /// Adds bindings, one a line, each with a link.
+    /// Adds a section with one line for each binding. Each line links to the object at the given end of its binding.
     package mutating func add(bindings: [BindingInfo], _ title: String, _ end: BindingInfo.End) {
         head("\(title) \(bindings.count)")
         for binding in bindings { lines.append(.row(binding.line(to: end), .text, binding.link(to: end))) }

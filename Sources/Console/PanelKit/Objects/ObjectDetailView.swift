@@ -7,7 +7,7 @@ package enum ObjectDetailView {
     private static let borderRows = 2
     /// A box has a border and a blank column on each side.
     private static let borderColumns = 4
-    /// From this height on, a panel reserves rows for the charts.
+    /// The minimum panel height at which rows are reserved for the charts.
     private static let minRowsToReserveCharts = 24
 
     package static func draw(_ ref: ObjectRef, _ state: any PanelContext, _ canvas: inout Canvas) {

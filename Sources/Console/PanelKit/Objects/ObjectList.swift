@@ -3,7 +3,7 @@ import WarrenMonitor
 
 /// The state of a panel's list: its rows, the selection, the marks, the filter, the sort order and the open object.
 ///
-/// The selection is an identity, never a row number, because rows appear, disappear and move.
+/// The selection is stored as an object reference rather than a row number, because rows appear, disappear and move.
 package struct ObjectList: Sendable {
     package let panel: PanelID
     /// Nil for a panel that is not a list.

@@ -38,7 +38,7 @@ package struct Preview {
     private static let minBoxRows = borderRows + 1
     private static let maxSentenceLines = 4
 
-    /// The room for the detail's box and the charts, after the aside has taken its own.
+    /// The area that remains for the detail's box and the charts once the ``Aside`` has been placed.
     private struct Placement {
         var area: Rect
         var boxWidth: Int
@@ -70,7 +70,8 @@ package struct Preview {
         var charts = charts.filter(\.hasValues)
         let content = content(words: words, placement, hasCharts: !charts.isEmpty)
 
-        // On a tall screen, rows that even the charts cannot use go to related objects, which then include the charts.
+        // If a tall screen has more spare rows than the charts can use, fill them with tables of related objects.
+        // `RelatedObjects` then draws the charts too.
         let wantedRows = max(placement.minBoxRows, content.neededRows)
         let spareRows = placement.area.rows - wantedRows
         if state.isTall, spareRows > (charts.isEmpty ? 0 : TimeChart.maxRows) {
@@ -122,8 +123,8 @@ package struct Preview {
             sentence: sentence, sentenceRole: words?.role ?? .text, detail: wrappedDetail, detailRows: detailRows)
     }
 
-    /// The height of the box if there are charts. Even a long detail leaves them half of the area, or a quarter of a
-    /// tall one. If that is too little for a chart, the box takes the whole area.
+    /// The height of the detail's box when charts are drawn below it. Even a long detail leaves half of the area for
+    /// the charts, or a quarter on a tall screen. If that is too little for a chart, the box takes the whole area.
     private static func boxHeightAboveCharts(_ content: Content, _ placement: Placement, isTall: Bool) -> Int {
         let rows = placement.area.rows
         let maxHeight = isTall ? rows - max(TimeChart.minRows, rows / 4) : rows / 2

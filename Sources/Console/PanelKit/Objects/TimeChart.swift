@@ -28,7 +28,7 @@ package struct TimeChart {
 
     /// The height of the shortest box that shows a chart.
     package static let minRows = 4
-    /// A taller box would not show more detail.
+    /// The maximum height of a chart's box, because a taller one would not show more detail.
     package static let maxRows = 14
     /// The width of the narrowest box that shows a chart.
     private static let minColumns = 26
@@ -78,7 +78,7 @@ package struct TimeChart {
         }
     }
 
-    /// Takes as many figures as fit in a border.
+    /// Removes as many of `figures` as fit in `width`, and returns them as one note for a box's border.
     private static func takeNote(from figures: inout ArraySlice<Phrase>, width: Int) -> String {
         var texts: [String] = []
         while let next = figures.first, TextWidth.of((texts + [next.text]).joined(separator: " · ")) <= width {

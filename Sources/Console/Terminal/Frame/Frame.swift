@@ -137,7 +137,8 @@ package struct Frame: Hashable, Sendable {
         return cells[row * size.columns..<(row + 1) * size.columns]
     }
 
-    /// Replaces glyphs by others of one column. The right half of a wide letter becomes a blank.
+    /// Replaces each character with the one that `replacement` returns, which must be one column wide. If a wide
+    /// character is replaced, its right half becomes a blank.
     mutating func replaceGlyphs(keepsMarks: Bool, _ replacement: (Unicode.Scalar) -> Unicode.Scalar) {
         for index in cells.indices where cells[index].width > 0 {
             let base = cells[index].glyph.base

@@ -4,11 +4,11 @@ package enum ColorDepth: Int, Comparable, Sendable, CaseIterable {
     case mono
     /// The eight ANSI colours; bright ones become bold.
     case ansi8
-    /// The eight and their bright variants.
+    /// The eight ANSI colours and their bright variants.
     case ansi16
-    /// xterm's 256.
+    /// The 256 colours of xterm's palette.
     case indexed256
-    /// Red, green and blue.
+    /// Any 24-bit RGB colour.
     case direct
 
     package static func < (left: ColorDepth, right: ColorDepth) -> Bool { left.rawValue < right.rawValue }

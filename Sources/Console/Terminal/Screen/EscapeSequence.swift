@@ -14,7 +14,7 @@ struct EscapeSequence {
     }
 
     private enum State {
-        /// After this many Escapes in a row.
+        /// Only Escape characters have been read so far. The value is their number.
         case escapes(Int)
         /// After `ESC [` or `ESC O`, with the parameters so far.
         case parameters(String)
@@ -24,7 +24,7 @@ struct EscapeSequence {
         case string(isEmpty: Bool)
     }
 
-    /// Parameter characters beyond this length are dropped. A mouse report is always shorter.
+    /// The maximum number of parameter characters that are kept. A mouse report is always shorter than this.
     private static let maxParameterLength = 32
 
     private var state = State.escapes(1)
@@ -34,7 +34,7 @@ struct EscapeSequence {
     var escapesAtPause: Int? {
         switch state {
         case .escapes(let count): count
-        // Alt and a key such as `P` or `]`.
+        // Nothing followed the start of a control string, so this was Alt with a key such as `P` or `]`.
         case .string(isEmpty: true): 0
         case .parameters, .payload, .string: nil
         }

@@ -41,9 +41,9 @@ enum Palette {
         return isBright ? hue + 8 : hue
     }
 
-    /// A colour looks grey if its channels differ by less than this.
+    /// The minimum difference between a colour's highest and lowest RGB channel. Below it, the colour counts as grey.
     private static let leastChroma: UInt8 = 40
-    /// Text with a lower contrast ratio than this is hard to read.
+    /// The minimum contrast ratio at which text counts as legible.
     private static let minContrast = 3.0
 
     /// Returns the ANSI colour `index` if text in it is legible on `background`, and otherwise black or white.

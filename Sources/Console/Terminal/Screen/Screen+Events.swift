@@ -4,7 +4,7 @@ import WarrenPOSIX
 extension Screen {
     /// After this many milliseconds without input, a paste ends even if its end marker was not received.
     private static let pasteTimeout_ms: Int32 = 1_000
-    /// After this time without input, the rest of a key's sequence is no longer expected.
+    /// The maximum pause within an escape sequence. After a longer pause, the incomplete sequence is discarded.
     private static let sequenceTimeout = Duration.milliseconds(500)
 
     /// Waits for input, a signal or a call of ``Waker/wake()``, and returns all pending events. The result is empty if

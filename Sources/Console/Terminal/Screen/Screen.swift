@@ -22,7 +22,7 @@ package final class Screen {
         package var logPath: String?
         /// Whether clicks and the wheel are reported (the terminal's own selection then needs Shift).
         package var hasMouse: Bool
-        /// The colours to use at most; `nil` leaves it to the terminal and `NO_COLOR`.
+        /// The maximum colour depth to use; `nil` lets the terminal and `NO_COLOR` decide.
         package var colorDepth: ColorDepth?
         /// The message that is printed if the process ends on a trap, after the terminal was restored.
         package var trapMessage: String
@@ -110,8 +110,9 @@ package final class Screen {
         output = file
         handle = screen
         inputPad = pad
-        // While the mouse is on, GNU screen 4.9 holds an Escape back until the next key, and the two then read as Alt
-        // and that key (findings/screen-holds-escape.sh). Escape closes every dialog, so there the mouse stays off.
+        // While mouse reporting is on, GNU screen 4.9 delays an Escape until the next key press, and the two are then
+        // read as Alt with that key (findings/screen-holds-escape.sh). Every dialog needs Escape to close, so mouse
+        // reporting stays off inside GNU screen.
         let isInScreen = Self.variable("STY")?.isEmpty == false || term.hasPrefix("screen.")
         hasMouse = options.hasMouse && !isInScreen && warren_capability("kmous") != nil
         colorDepth = Self.startColors(limit: options.colorDepth)

@@ -1,4 +1,4 @@
-/// What a terminal can draw beyond letters, from the fewest glyphs to the most.
+/// The graphical characters that a terminal can draw. The cases are ordered from the smallest set to the largest.
 package enum GlyphSet: Int, Comparable, Sendable, CaseIterable {
     /// ASCII only, because the locale is not UTF-8 or the terminal predates UTF-8.
     case ascii
