@@ -34,7 +34,7 @@ package struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
 
     /// Host name or address.
     package var host: String
-    /// The default is 5672, or 5671 with TLS.
+    /// The broker's AMQP port. The default is 5672, or 5671 with TLS.
     package var port: Int
     /// The default is `guest`.
     package var user: String

@@ -11,7 +11,7 @@ package final class ClientChannel: @unchecked Sendable {
     package let eventLoop: any EventLoop
     let number: UInt16
     private let wire: ClientWire
-    /// Callbacks of pending methods; the broker replies in the order of the methods.
+    /// The callbacks of the methods that await a reply, oldest first. The broker replies in that order.
     private var pendingReplies = CircularBuffer<Reply>()
     private var endReason: ClientError?
     private var content: PartialContent?
@@ -19,7 +19,8 @@ package final class ClientChannel: @unchecked Sendable {
     private var address: [UInt8] = []
     private var header: [UInt8] = []
 
-    /// Called for each `basic.ack` and `basic.nack` in confirm mode: tag, multiple, and whether it is an ack.
+    /// Called for each `basic.ack` and `basic.nack` in confirm mode. The arguments are the message's sequence number,
+    /// the `multiple` flag, and whether it is an ack.
     package var onConfirm: ((UInt64, Bool, Bool) -> Void)? { willSet { eventLoop.assertInEventLoop() } }
     /// Called for each delivery, and for the message that follows each `basic.get-ok`.
     package var onDelivery: ((Delivery) -> Void)? { willSet { eventLoop.assertInEventLoop() } }
@@ -56,7 +57,7 @@ package final class ClientChannel: @unchecked Sendable {
         var tag: UInt64 = 0
         var isRedelivered = false
         var isReturn = false
-        /// Length of the body, once the header has come.
+        /// The size of the body in bytes; nil until the content header has arrived.
         var expected: UInt64?
         var received: UInt64 = 0
         var body: [UInt8] = []
@@ -99,7 +100,7 @@ package final class ClientChannel: @unchecked Sendable {
         eventLoop.execute { [self] in work(self) }
     }
 
-    /// Runs work on the connection's loop after a delay; never if the loop has ended by then.
+    /// Runs work on the connection's event loop after a delay. The work is dropped if the loop has shut down by then.
     package func onLoop(afterNanoseconds delay: UInt64, _ work: @escaping @Sendable (ClientChannel) -> Void) {
         eventLoop.scheduleTask(in: .nanoseconds(Int64(clamping: delay))) { [self] in work(self) }
     }
@@ -210,7 +211,8 @@ package final class ClientChannel: @unchecked Sendable {
     private func receiveMethod(_ payload: UnsafeRawBufferPointer) {
         // A method frame starts with the IDs of the class and the method (2 bytes each).
         let id = payload.count >= 4 ? UInt32(bigEndian: payload.loadUnaligned(as: UInt32.self)) : 0
-        // `basic.deliver`, `basic.return` and `basic.get-ok` are read by hand: their routing key need not be UTF-8.
+        // `basic.deliver`, `basic.return` and `basic.get-ok` bypass the usual decoder, because their routing key need
+        // not be UTF-8.
         if id == BasicDeliver.id.rawValue {
             receiveDeliver(payload)
         } else if id == BasicReturn.id.rawValue {

@@ -25,8 +25,9 @@ package final class ClientConnection: Sendable {
     /// How long connecting may take.
     package static let connectTimeout = TimeAmount.seconds(5)
 
-    /// Connects and logs in, on an event loop of `group` or of the process. If the broker sends nothing for two
-    /// heartbeat intervals, even during the login, the connection ends and every pending call fails.
+    /// Connects and logs in, on an event loop of `group`, or of the process's shared group if that is nil. If the
+    /// broker sends nothing for two heartbeat intervals, even during the login, the connection ends and every pending
+    /// call fails.
     ///
     /// - Throws: `ClientError` if the broker or the proxy cannot be reached, or refuses the connection.
     package static func open(

@@ -24,7 +24,7 @@ package enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The broker sent something that is not AMQP 0-9-1.
     case protocolViolation(String)
 
-    /// One sentence for a person.
+    /// The error as one sentence for the user.
     package var description: String {
         switch self {
         case .badURI(let reason): "the AMQP URI cannot be used: \(reason)"

@@ -17,10 +17,10 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
     private var serverProperties = FieldTable()
     /// The beginning of a frame whose end has not come yet.
     private(set) var partialFrame: ByteBuffer?
-    /// Largest frame that is accepted. It is larger than `frameMax`, because RabbitMQ does not split the headers of a
-    /// message, and they grow with each dead-lettering.
+    /// The size of the largest frame that is accepted, in bytes. It is larger than `frameMax`, because RabbitMQ does
+    /// not split the headers of a message, and they grow with each dead-lettering.
     private static let maxFrameSize: UInt32 = 16 << 20
-    /// No peer may ask for smaller frames (AMQP 0-9-1 §4.2.3, frame-min-size).
+    /// The smallest frame size limit that a peer may ask for, in bytes (AMQP 0-9-1 §4.2.3, frame-min-size).
     private static let minFrameSize: UInt32 = 4096
     private var isFlushScheduled = false
     private(set) var isOver = false
@@ -135,7 +135,7 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
         let wasStalled = now - checkedAt > halfInterval * 2
         if wasStalled || !isReading { heardAt = now }
         checkedAt = now
-        // Four half intervals are the two heartbeat intervals that the broker may be silent.
+        // The broker may be silent for two heartbeat intervals, which is four half intervals.
         if now - heardAt > halfInterval * 4 { return end(.unreachable("\(uri): missed heartbeats")) }
         if !hasSent {
             outbound.writeHeartbeat()

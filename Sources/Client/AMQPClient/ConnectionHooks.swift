@@ -14,6 +14,6 @@ package final class ConnectionHooks: Hashable, Sendable {
 
     /// Closures cannot be compared, so only the same object is equal.
     package static func == (left: ConnectionHooks, right: ConnectionHooks) -> Bool { left === right }
-    /// By identity, like `==`.
+    /// Hashes the object's identity, to be consistent with `==`.
     package func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
 }

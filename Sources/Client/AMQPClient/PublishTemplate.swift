@@ -7,7 +7,7 @@ package struct PublishTemplate: Sendable {
     private let header: [UInt8]
     private static let bodySizeOffset = 4
 
-    /// Messages to an exchange with a routing key and these properties.
+    /// Creates a template for messages that all have this exchange, routing key and properties.
     package init(
         exchange: String = "", routingKey: String, mandatory: Bool = false,
         properties: BasicProperties = BasicProperties()

@@ -8,7 +8,8 @@ package struct BrokerAddress: Hashable, Sendable {
         package let description: String
     }
 
-    /// The URLs that the address may mean, the likeliest first; never empty. A whole URL means only itself.
+    /// The URLs that the address may mean, the likeliest first; never empty. If the user typed a complete URL, that is
+    /// the only element.
     package let urls: [String]
     /// The host, and the port if the user has named one. Safe to show.
     package let name: String

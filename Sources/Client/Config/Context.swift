@@ -28,7 +28,7 @@ package struct Context: Hashable, Sendable {
     package var vhost: String?
     /// Whether Warren refuses all actions that would change something on the broker.
     package var isReadOnly: Bool
-    /// Whether the context opens locked; `nil` locks a broker on another machine.
+    /// Whether the context opens locked; if `nil`, it is locked only when the broker is on another machine.
     package var isLocked: Bool?
     /// Whether the password may go over plain HTTP to another machine.
     package var isInsecure: Bool
@@ -38,7 +38,7 @@ package struct Context: Hashable, Sendable {
     package var refresh: Duration?
     /// The allowed values of ``patience``, in seconds.
     package static let patienceRange = 2.0...300
-    /// Seconds for which a consumer may hold a message before that is a problem.
+    /// How many seconds a consumer may hold a message before Warren reports that as a problem.
     package var patience: Double?
     /// The names of the queues that are meant to lose messages; `*` stands for any text.
     package var lossyQueues: [String] = []
@@ -71,7 +71,7 @@ package enum PasswordSource: Hashable, Sendable {
 }
 
 extension PasswordSource: CustomStringConvertible, CustomDebugStringConvertible, CustomReflectable {
-    /// The source; a plain password is hidden.
+    /// Describes where the password comes from. A plain password is masked.
     package var description: String { words(.password) }
 
     /// The source as it is written in the configuration file.
@@ -85,8 +85,8 @@ extension PasswordSource: CustomStringConvertible, CustomDebugStringConvertible,
         }
     }
 
-    /// The source; a plain password is hidden.
+    /// Describes where the password comes from. A plain password is masked.
     package var debugDescription: String { description }
-    /// The source, so that `dump` shows no password either.
+    /// Exposes only the description, so that `dump` does not show a password.
     package var customMirror: Mirror { Mirror(self, children: ["source": description]) }
 }

@@ -67,8 +67,8 @@ package struct ContextFile: Sendable {
         return try parse(text, file: file, mode: mode ?? 0o777, home: environment["HOME"])
     }
 
-    /// The contexts in a text. `mode` is the mode of the file. `home` replaces `~/` in a path;
-    /// other relative paths start from the file's directory.
+    /// Parses the text of a configuration file. `mode` is the file's POSIX permissions. `home` replaces `~/` in a path,
+    /// and other relative paths start from the file's directory.
     static func parse(_ text: String, file: URL, mode: Int, home: String?) throws(FileError) -> ContextFile {
         let yaml = try YAMLFile(text, name: file.path(percentEncoded: false))
         guard let root = yaml.root else { return ContextFile(contexts: [], file: yaml.name) }
@@ -180,7 +180,7 @@ private struct ContextReader {
         return text
     }
 
-    /// The absolute path of a file.
+    /// The absolute path of the file that a field names; nil if the field is not set.
     private func file(_ field: String) throws(FileError) -> String? {
         guard let text = try text(field) else { return nil }
         if text.hasPrefix("~/"), let home { return home + text.dropFirst() }
@@ -196,7 +196,7 @@ private struct ContextReader {
         return color
     }
 
-    /// Refuses fields that contradict each other.
+    /// Throws if the fields for the login contradict each other, or if only one of `certfile` and `keyfile` is set.
     private func checkLogin() throws(FileError) {
         let givenSecrets = Self.secretFields.filter { given[$0] != nil }
         if givenSecrets.count > 1, let node = given[givenSecrets[0]] {
@@ -273,7 +273,7 @@ private struct ContextReader {
         }
     }
 
-    /// Refuses a field with a password in a file that others may read.
+    /// Throws if `field`, which holds a password, is set in a file that other users have access to.
     private func checkPrivate(_ mode: Int, _ field: String, otherwise advice: String) throws(FileError) {
         let isOpenToOthers = mode & 0o077 != 0
         guard isOpenToOthers, let node = given[field] else { return }

@@ -5,7 +5,7 @@ package struct Lock: Hashable, Sendable {
     /// How long an endpoint stays unlocked.
     package static let openTime: Duration = .seconds(15 * 60)
 
-    /// An endpoint that is never locked.
+    /// The lock for an endpoint that may always be changed. It never closes.
     package static let open = Lock(name: "", closes: false)
 
     /// The name that `:unlock` requires: the context's name, or the endpoint's host.
@@ -25,7 +25,7 @@ package struct Lock: Hashable, Sendable {
         self.init(name: name, closes: locked ?? !isLoopback)
     }
 
-    /// Whether it is closed at a time.
+    /// Whether the lock is closed at the time `now`, so that changes are refused.
     package func isClosed(at now: Duration) -> Bool { closes && openFor(at: now) == nil }
 
     /// How long it remains open; `nil` if it is closed or never locked.

@@ -8,9 +8,9 @@ package struct Login: Hashable, Sendable, CustomStringConvertible, CustomReflect
         self.password = password
     }
 
-    /// The user alone.
+    /// Shows only the user name, never the password.
     package var description: String { "\(user):***" }
-    /// The user alone.
+    /// Shows only the user name, never the password.
     package var customMirror: Mirror { Mirror(self, children: ["user": user]) }
 }
 

@@ -17,7 +17,7 @@ package struct NewContext: Hashable, Sendable {
         self.urls = urls
     }
 
-    /// The context as Warren would read it back from the file.
+    /// Validates the context by writing it as YAML and parsing that text. Returns the parsed context.
     ///
     /// - Throws: If the configuration would refuse it. The error names the field.
     package func checked() throws(FileError) -> Context {

@@ -7,7 +7,7 @@ package struct PasswordError: Error, Hashable, Sendable, CustomStringConvertible
     /// What went wrong.
     package var reason: String
 
-    /// One line for a person.
+    /// The error as one line for the user.
     package var description: String { "\(source): \(reason)" }
 }
 

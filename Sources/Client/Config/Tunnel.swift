@@ -26,8 +26,8 @@ package final class Tunnel: Sendable {
 
     /// How long the command may take to open its port.
     private static let startLimit: Duration = .seconds(30)
-    /// The pause before a restart doubles within this range while restarts fail, so that an SSH server does not ban the
-    /// user for repeated failed logins.
+    /// The shortest and the longest pause before a restart. The pause doubles while restarts fail, so that an SSH
+    /// server does not ban the user for repeated failed logins.
     private static let pauses: ClosedRange<Duration> = .seconds(1)...(.seconds(60))
     /// The time between two checks whether the port is open.
     private static let portCheckInterval: Duration = .milliseconds(50)
@@ -39,7 +39,7 @@ package final class Tunnel: Sendable {
     /// The tunnel's local ports. `all` must be free before the command starts, and it must open one of `management`.
     private let ports: (management: [LocalPort], all: [LocalPort])
     private let listener = Mutex<(@Sendable (Event) -> Void)?>(nil)
-    /// The last run of the command that opened the port.
+    /// The most recent process of the tunnel command that succeeded in opening the port. It may have ended since.
     private let currentProcess = Mutex<TunnelProcess?>(nil)
 
     private init(_ context: Context) {
@@ -76,7 +76,7 @@ package final class Tunnel: Sendable {
         return isRunning ? nil : "its tunnel is down"
     }
 
-    /// Replaces the receiver of events.
+    /// Sets the closure that is called when the tunnel goes down or opens again. It replaces any earlier one.
     package func report(to receiver: @escaping @Sendable (Event) -> Void) { listener.withLock { $0 = receiver } }
 
     private func notify(_ event: Event) { listener.withLock { $0 }?(event) }
@@ -142,7 +142,7 @@ package final class Tunnel: Sendable {
     }
 }
 
-/// One run of a tunnel command, in a session of its own.
+/// One run of a tunnel command, in its own POSIX session and process group.
 private final class TunnelProcess: Sendable {
     /// Runs the command together with a watchdog. The watchdog waits until a pipe from this process closes, and then
     /// kills the process group. The tunnel therefore ends even if this process crashes or is killed.

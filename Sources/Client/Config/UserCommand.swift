@@ -46,7 +46,8 @@ package struct UserCommand: Sendable {
         self.isOutputKept = isOutputKept
     }
 
-    /// The program and arguments for a command of the configuration. A single text is meant for a shell.
+    /// The program and arguments for a command of the configuration. A command that is a single string is run by
+    /// `/bin/sh`.
     static func program(for words: [String]) -> [String] {
         (words.count == 1 ? ["/bin/sh", "-c"] : ["/usr/bin/env"]) + words
     }

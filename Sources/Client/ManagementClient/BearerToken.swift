@@ -25,7 +25,7 @@ package actor BearerToken {
     private var fetching: Task<Result<String, EndpointError>, Never>?
     private var lastFetch: (result: Result<String, EndpointError>, at: Double, dueAt: Double)?
 
-    /// A token that is not fetched yet.
+    /// Creates the token. `fetch` is not called until the token is first needed.
     package init(fetch: @escaping Fetch) { self.init(fetch: fetch) { Date().timeIntervalSince1970 } }
 
     /// `now` gives the seconds since 1970.

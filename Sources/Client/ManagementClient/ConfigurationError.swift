@@ -17,7 +17,7 @@ package enum ConfigurationError: Error, Hashable, Sendable {
 }
 
 extension ConfigurationError: CustomStringConvertible {
-    /// One sentence for a person: what is wrong and what to do.
+    /// One sentence that tells the user what is wrong and what to do.
     package var description: String {
         switch self {
         case .notAnAddress:

@@ -49,10 +49,10 @@ package struct Credentials: Hashable, Sendable {
 }
 
 extension Credentials: CustomStringConvertible, CustomDebugStringConvertible, CustomReflectable {
-    /// The user alone.
+    /// Shows only the user name, never the password.
     package var description: String { "\(user):***" }
-    /// The user alone.
+    /// Shows only the user name, never the password.
     package var debugDescription: String { description }
-    /// The user alone, so that `dump` shows no password either.
+    /// Exposes only the user name, so that `dump` does not show the password.
     package var customMirror: Mirror { Mirror(self, children: ["user": user]) }
 }

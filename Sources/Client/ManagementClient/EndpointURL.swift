@@ -18,7 +18,8 @@ package struct EndpointURL: Hashable, Sendable {
     let path: String
     /// The user named in the URL.
     package let user: String?
-    /// The password in the URL. Everyone who can list processes can read it, so warn about it.
+    /// The password in the URL. On a command line it is visible to anyone who can list processes, so callers should
+    /// warn about it.
     let password: String?
 
     /// Whether the URL holds a password, which the caller should warn about.
@@ -48,9 +49,9 @@ package struct EndpointURL: Hashable, Sendable {
 }
 
 extension EndpointURL: CustomStringConvertible, CustomDebugStringConvertible, CustomReflectable {
-    /// The address alone.
+    /// The address without the login, so that it is safe to show.
     package var description: String { address }
-    /// The address alone.
+    /// The address without the login, so that it is safe to show.
     package var debugDescription: String { address }
     /// The address and user, so that `dump` shows no password.
     package var customMirror: Mirror { Mirror(self, children: ["address": address, "user": user as Any]) }

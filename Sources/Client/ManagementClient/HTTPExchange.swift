@@ -6,8 +6,7 @@ import WarrenPOSIX
 
 /// Sends one request and collects its reply. Used only on the client's event loop.
 ///
-/// Everything that ends a request completes `result`: the reply, an error, the deadline, cancellation. The first of
-/// them counts.
+/// `result` is completed by whichever comes first: the reply, an error, the deadline or cancellation.
 final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
     /// An error that came before the request was sent, while a connection was opened or awaited.
     struct NotSent: Error {
@@ -21,7 +20,7 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
     private let request: HTTPClient.Request
     private let client: HTTPClient
     private let limits: RemoteLimits
-    /// See ``HTTPTransport/Request/sink``.
+    /// If set, this receives the body of a successful reply piece by piece, and `reply` keeps no body.
     private let sink: (@Sendable (ByteBuffer) -> Void)?
     private var task: HTTPClient.Task<Void>?
     /// The reply, as far as it has arrived.

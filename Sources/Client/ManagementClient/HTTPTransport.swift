@@ -13,7 +13,8 @@ import WarrenProxy
     import Foundation
 #endif
 
-/// Sends the requests of ``RemoteEndpoint`` and receives their replies, within the limits.
+/// Sends the requests of ``RemoteEndpoint`` and receives their replies, within the timeouts and size limits of
+/// ``RemoteLimits``.
 final class HTTPTransport: Sendable {
     struct Request: Sendable {
         var method: HTTPMethod
@@ -148,7 +149,7 @@ final class HTTPTransport: Sendable {
     private func authorizedExchange(_ request: Request) async throws(EndpointError) -> Reply {
         guard let token = credentials?.token else { return try await exchange(request, credentials?.authorization) }
         let sentToken = try await token.value()
-        // RFC 6750 §2.1.
+        // Send the token in the `Authorization` header, with the scheme "Bearer" (RFC 6750 §2.1).
         let reply = try await exchange(request, "Bearer " + sentToken)
         guard reply.status == 401, failure(of: request, reply) == .unauthorized(address),
             let newToken = try await token.replacing(sentToken)

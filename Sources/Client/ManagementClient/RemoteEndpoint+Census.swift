@@ -14,7 +14,8 @@ extension RemoteEndpoint: QueueCounting {
         var downNodes: [String] = []
         /// The settings of a vhost's queues, without counts. Used while the broker's statistics are disabled.
         var settings: (queues: [QueueID: QueueInfo], vhost: String?, at: ContinuousClock.Instant)?
-        /// The queues of a vhost that are on nodes without metrics. `beside` lists the nodes whose metrics were read.
+        /// The queues of a vhost that are on nodes without metrics. `beside` lists the other nodes, whose metrics could
+        /// be read at the time.
         var queuesOnNodesWithoutMetrics:
             (entries: [QueueCounts.Entry], vhost: String?, beside: [String], at: ContinuousClock.Instant)?
     }
@@ -65,7 +66,8 @@ extension RemoteEndpoint: QueueCounting {
         return Array(entries.prefix(QueueCounts.maxSize))
     }
 
-    /// Adds the queues of the missing nodes, so that a closed port or a crash hides no queue.
+    /// Adds the queues of the nodes whose metrics could not be read, using the management API. Otherwise a closed port
+    /// or a crash would hide those queues.
     private func addingQueuesOfMissingNodes(to census: QueueCounts, vhost: String?) async throws(EndpointError)
         -> QueueCounts
     {

@@ -168,7 +168,7 @@ extension RemoteEndpoint: Configuring {
                 HTTPTransport.Request(
                     method: .DELETE, path: path, resource: resource, doing: "removing", tagNeeded: tag))
         } catch .notFound {
-            // It is gone, as the caller wants.
+            // The object does not exist, which is what the caller wanted.
         }
     }
 

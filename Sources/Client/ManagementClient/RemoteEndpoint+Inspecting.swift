@@ -99,8 +99,9 @@ extension RemoteEndpoint {
         return list
     }
 
-    /// The vhosts that the user sees but has no permission in: with the tag "monitoring", RabbitMQ lists all vhosts.
-    /// Every vhost has a default exchange, so one request for default exchanges finds the vhosts with permission.
+    /// The vhosts among `names` in which the user has no permission. RabbitMQ lists those too if the user has the tag
+    /// "monitoring". Every vhost has a default exchange, so one request for default exchanges finds the vhosts with
+    /// permission.
     private func closedVhosts(among names: [String]) async throws(EndpointError) -> Set<ExactName> {
         let capabilities = try await capabilities()
         guard [.rabbitMQ, .warren].contains(capabilities.product), capabilities.user?.has(.monitoring) == true else {

@@ -10,14 +10,15 @@ extension RemoteEndpoint {
         await readings(.raft, on: [name]).first?.writeAheadLog
     }
 
-    /// `GET /api/nodes/NAME?memory=true&binary=true`.
+    /// Reads what a node uses its memory for (`GET /api/nodes/NAME?memory=true&binary=true`).
     package func memoryBreakdown(ofNode name: String) async throws(EndpointError) -> MemoryBreakdown {
         try await get(
             "/api/nodes/\(name.percentEncoded)?memory=true&binary=true", "the memory of node '\(name)'",
             tag: "monitoring")
     }
 
-    /// `GET /api/health/checks/certificate-expiration/DAYS/days`.
+    /// Lists the certificates that expire soon (`GET /api/health/checks/certificate-expiration/DAYS/days`). Returns nil
+    /// if the broker has no such check.
     package func certificates(expiringWithinDays days: Int) async throws(EndpointError) -> [ExpiringCertificate]? {
         var request = HTTPTransport.Request(
             method: .GET, path: "/api/health/checks/certificate-expiration/\(days)/days", resource: "the certificates",
@@ -31,7 +32,7 @@ extension RemoteEndpoint {
         }
     }
 
-    /// `GET /api/auth/attempts/NODE` for each node that has a listener.
+    /// Counts the refused logins on each node that has a listener (`GET /api/auth/attempts/NODE`).
     package func refusedLogins() async throws(EndpointError) -> [RefusedLogins]? {
         guard try await capabilities().user?.has(.monitoring) != false else { return nil }
         var refusals: [RefusedLogins] = []

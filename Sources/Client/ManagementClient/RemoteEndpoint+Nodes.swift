@@ -59,7 +59,7 @@ extension RemoteEndpoint: NodeAsking {
         return queues
     }
 
-    /// `GET /api/nodes?disable_stats=true`.
+    /// Lists the nodes without their statistics (`GET /api/nodes?disable_stats=true`).
     package func bareNodes() async throws(EndpointError) -> [NodeInfo] {
         try await ask("/api/nodes?disable_stats=true", "the list of nodes", over: links.slowStatus)
     }

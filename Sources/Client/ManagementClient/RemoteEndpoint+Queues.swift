@@ -67,7 +67,8 @@ extension RemoteEndpoint {
         }
     }
 
-    /// Time until a failed sort is tried again: the broker logs a crash report at each failure.
+    /// How long to wait before a failed sort is tried again. The wait is needed because the broker logs a crash report
+    /// at each failure.
     private static let sortRetry: Duration = .seconds(60)
 
     /// The start of RabbitMQ's error text for a page number beyond the last page (`page_out_of_range`).

@@ -9,7 +9,7 @@ extension RemoteEndpoint: Surveying {
         "?" + series.map { "\($0)_age=\(KeptCounters.span)&\($0)_incr=\(KeptCounters.step)" }.joined(separator: "&")
     }
 
-    /// `GET /api/queues/VHOST/NAME` with `lengths_age` and `msg_rates_age`.
+    /// Reads a queue with its recent samples (`GET /api/queues/VHOST/NAME` with `lengths_age` and `msg_rates_age`).
     package func queueWithPast(_ id: QueueID) async throws(EndpointError) -> (queue: QueueInfo, past: KeptCounters) {
         let answer: QueueWithSamples = try await get(
             Self.path("queues", id) + Self.query("lengths", "msg_rates"), Self.title("queue", id), tag: "management")
@@ -18,8 +18,9 @@ extension RemoteEndpoint: Surveying {
         return (queue, answer.samples.counters)
     }
 
-    /// `GET /api/queues` with `lengths_age` and `msg_rates_age`, filtered by a regular expression that matches the
-    /// queues' names. Names that do not fit into the filter are left out.
+    /// Reads several queues with their recent samples. The request is `GET /api/queues` with `lengths_age` and
+    /// `msg_rates_age`, filtered by a regular expression that matches the queues' names. Names that do not fit into the
+    /// filter are left out.
     package func queuesWithPast(_ ids: [QueueID]) async throws(EndpointError) -> [(
         queue: QueueInfo, past: KeptCounters
     )] {
@@ -54,17 +55,17 @@ extension RemoteEndpoint: Surveying {
             })
     }
 
-    /// `GET /api/channels/NAME` with `msg_rates_age`.
+    /// Reads a channel's recent samples (`GET /api/channels/NAME` with `msg_rates_age`).
     package func past(ofChannel name: String) async throws(EndpointError) -> KeptCounters {
         try await past("/api/channels/\(name.percentEncoded)", "channel '\(name)'", tag: "monitoring")
     }
 
-    /// `GET /api/vhosts/NAME` with `msg_rates_age`.
+    /// Reads a vhost's recent samples (`GET /api/vhosts/NAME` with `msg_rates_age`).
     package func past(ofVhost name: String) async throws(EndpointError) -> KeptCounters {
         try await past("/api/vhosts/\(name.percentEncoded)", "vhost '\(name)'", tag: "administrator")
     }
 
-    /// `GET /api/nodes/NAME` with `node_stats_age`.
+    /// Reads a node's recent samples (`GET /api/nodes/NAME` with `node_stats_age`).
     package func past(ofNode name: String) async throws(EndpointError) -> KeptCounters {
         let path = "/api/nodes/\(name.percentEncoded)" + Self.query("node_stats")
         return (try await get(path, "node '\(name)'", tag: "monitoring") as Samples).counters
@@ -74,26 +75,27 @@ extension RemoteEndpoint: Surveying {
         (try await get(path + Self.query("msg_rates"), resource, tag: tag) as Samples).counters
     }
 
-    /// `GET /api/connections/username/NAME`.
+    /// Lists the connections of one user (`GET /api/connections/username/NAME`).
     package func connections(ofUser name: String) async throws(EndpointError) -> [ConnectionInfo] {
         do throws(EndpointError) {
             return try await get(
                 "/api/connections/username/\(name.percentEncoded)", "the connections of user '\(name)'",
                 tag: "monitoring")
         } catch .notFound, .notBegun {
-            // The user has no connection or a name that no URL can hold, or the broker is older than this path.
+            // Either the user has no connections, or the name cannot be part of a URL, or the broker is too old to know
+            // this request.
             return []
         }
     }
 
-    /// `GET /api/connections/NAME`.
+    /// Reads how many channels a connection has (`GET /api/connections/NAME`).
     package func channelCount(ofConnection name: String) async throws(EndpointError) -> Int? {
         struct Connection: Decodable { let channels: Int? }
         let path = "/api/connections/\(name.percentEncoded)"
         return (try await get(path, "connection '\(name)'", tag: "monitoring") as Connection).channels
     }
 
-    /// `GET /api/user-limits`.
+    /// Lists the connection and channel limits of all users (`GET /api/user-limits`).
     package func userLimits() async throws(EndpointError) -> [LimitInfo] {
         struct Limits: Decodable {
             let user: String
@@ -103,10 +105,10 @@ extension RemoteEndpoint: Surveying {
         return users.flatMap { user in user.value.map { LimitInfo(owner: user.user, name: $0.key, value: $0.value) } }
     }
 
-    /// `GET /api/stream/consumers`.
+    /// Lists the consumers that use the stream protocol (`GET /api/stream/consumers`).
     package func streamReaders() async throws(EndpointError) -> [StreamReader]? { try await streamClients("consumers") }
 
-    /// `GET /api/stream/publishers`.
+    /// Lists the publishers that use the stream protocol (`GET /api/stream/publishers`).
     package func streamPublishers() async throws(EndpointError) -> [StreamPublisher]? {
         try await streamClients("publishers")
     }

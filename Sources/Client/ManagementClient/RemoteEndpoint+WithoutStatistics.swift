@@ -6,12 +6,13 @@ package import WarrenManagementModel
 /// settings, its usual replies lack the message counts of queues and the alarms of nodes. Without the collector, it
 /// also lists no connections.
 extension RemoteEndpoint {
-    /// The policies of the listed queues are read again after this time.
+    /// How long the settings of the listed queues, such as their policies, are cached.
     private static let settingsLifetime: Duration = .seconds(30)
-    /// With more users than this, connections are not listed: each user is one request.
+    /// The maximum number of users for which connections are listed, because each user takes one request.
     private static let maxUsers = 50
 
-    /// Statistics that have failed are tried again after this time. The broker logs a crash report for each failure.
+    /// How long to wait before failed statistics are requested again. The wait is needed because the broker logs a
+    /// crash report for each failure.
     private static let statisticsRetry: Duration = .seconds(20)
 
     /// How long statistics count as failing if they are not requested again. This exceeds the longest polling interval.
@@ -103,7 +104,7 @@ extension RemoteEndpoint {
         for index in nodes.indices where nodes[index].running != false { nodes[index].setAlarms(from: alarms) }
     }
 
-    /// `GET /api/health/checks/alarms`.
+    /// Lists the nodes that have an alarm (`GET /api/health/checks/alarms`).
     package func alarmedNodes() async throws(EndpointError) -> [NodeInfo] {
         let alarms = try await alarms() ?? []
         return Set(alarms.map(\.node)).sorted().map { name in

@@ -22,7 +22,7 @@ package struct RemoteLimits: Hashable, Sendable {
     /// How many characters of a broker's reason are shown.
     static let maxReasonLength = 300
 
-    /// The defaults suit a user who waits for the reply.
+    /// Creates limits. The default timeouts are short enough for a user who is waiting for the reply.
     package init(
         connectTimeout: Duration = .seconds(5), requestTimeout: Duration = .seconds(20),
         maxReplySize: Int = RemoteLimits.defaultLargestReply

@@ -17,7 +17,7 @@ package import WarrenMessagesModel
 package struct ShovelMover: MessageMoving {
     /// Time between two checks of the shovel's progress.
     private static let interval: Duration = .milliseconds(500)
-    /// How long a shovel may move nothing before it is deleted.
+    /// How long a shovel may go without moving a message before Warren deletes it.
     private static let patience: Duration = .seconds(60)
 
     private let endpoints: [RemoteEndpoint]

@@ -9,7 +9,7 @@ internal import WarrenMessagesModel
 /// This is needed because, if only the management port is tunnelled, the AMQP port on this machine may belong to a
 /// different broker.
 struct BrokerProof {
-    /// A connection reaches another broker, or that cannot be ruled out.
+    /// The error for an AMQP connection that reaches a different broker than the management API, or that might do so.
     struct Unproven: Error {
         let reason: String
 
@@ -35,7 +35,8 @@ struct BrokerProof {
     private var overview: Overview?
     private var mayDeclare = false
 
-    /// With `onlyReads`, the proof changes nothing on the broker, and may take some seconds.
+    /// Prepares the proof. If `onlyReads` is true, it declares no queue on the broker. It then waits for the management
+    /// API to list the connection, which may take several seconds.
     init(_ origin: MessageMover.Origin, at endpoint: any Inspecting, onlyReads: Bool) async {
         self.origin = origin
         self.endpoint = endpoint

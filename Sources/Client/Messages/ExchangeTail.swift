@@ -7,11 +7,11 @@ internal import WarrenMessagesModel
 /// Copies the messages of an exchange through a temporary queue. The queue is exclusive, so the broker deletes it with
 /// its bindings when the connection ends, even if this process is killed.
 final class ExchangeTail: MessageSource {
-    /// The limit for the bytes that wait in the queue.
+    /// The maximum total size of the messages in the temporary queue, in bytes (`x-max-length-bytes`).
     private static let backlogBytes: Int64 = 32 << 20
     /// How often the queue's length is checked.
     private static let checkInterval = Duration.seconds(1)
-    /// Bindings and statistics are read once in this many checks.
+    /// The number of length checks from one reading of the bindings and statistics to the next.
     private static let checksPerReading = 5
     /// How long closing the tail may spend on removing bindings.
     private static let unbindTime = Duration.milliseconds(500)

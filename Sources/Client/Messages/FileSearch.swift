@@ -16,7 +16,7 @@ final class FileSearch: MessageSource {
 
     /// The search pauses while the matches that the caller has not dequeued exceed this many bytes.
     private static let maxWeight = 1 << 20
-    /// How long the search sleeps before it checks again whether messages were taken.
+    /// How long the search sleeps before it checks again whether the caller has dequeued matches, in seconds.
     private static let pauseSeconds = 0.05
 
     private let contents = Mutex(Contents())

@@ -11,8 +11,8 @@ internal import WarrenMessagesModel
 /// started again, it continues there, even if the process was killed. A note applies to one version of the file, one
 /// target and one selection. Any other restore starts at the first line.
 final class FileSource: MoveSource, @unchecked Sendable {
-    /// After this many lines, reading yields to the event loop. The loop then sends the messages, so that the broker
-    /// can work while the next lines are read.
+    /// The maximum number of lines that are read before yielding to the event loop. The loop then sends the messages,
+    /// so that the broker can work while the next lines are read.
     private static let linesPerTurn = 50
 
     private let loop: any EventLoop
@@ -80,7 +80,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
 
     func supply(_ run: MoveRun) {
         loop.preconditionInEventLoop()
-        // Note the progress before supplying more, so that killing the process duplicates at most one window of
+        // Note the progress before supplying more, so that killing the process duplicates at most `MoveOrder.window`
         // messages.
         if let problem = saveProgress() { return run.end(because: problem) }
         for _ in 0..<Self.linesPerTurn {
@@ -93,7 +93,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
     /// Writes `nextLine` to the progress note. Returns an error text on failure, and nil on success.
     private func saveProgress() -> String? {
         guard notedLine != nextLine else { return nil }
-        // Twelve digits with leading zeros, so that each note overwrites the previous one completely.
+        // Write twelve digits with leading zeros, so that each number overwrites the previous one completely.
         let digits = Array(String(1_000_000_000_000 + nextLine).utf8.dropFirst())
         guard pwrite(noteDescriptor, digits, digits.count, 0) == digits.count else {
             return MessageFileError(cannot: "write", notePath).description
@@ -166,7 +166,8 @@ final class FileSource: MoveSource, @unchecked Sendable {
         tally.problem = tally.problem ?? damage ?? noteProblem
         if isAtEnd, unsettledLines.isEmpty { unlink(notePath) }
         if !isExhausted || !unsettledLines.isEmpty { tally.nextLine = nextLine }
-        // Lines that were confirmed beyond `nextLine` count as unsure, because the next restore publishes them again.
+        // Lines that were confirmed beyond `nextLine` count as possible duplicates (`unsure`), because the next restore
+        // publishes them again.
         if takenFile == nil { tally.unsure += linesConfirmedAhead.count { $0 > nextLine } }
         close(noteDescriptor)
         noteDescriptor = -1

@@ -21,8 +21,8 @@ final class Inbox: Sendable {
         var closing: Task<Void, Never>?
     }
 
-    /// The limit for the data rate. Acknowledgements are delayed to enforce it, so that large bodies cannot saturate
-    /// the network.
+    /// The maximum rate at which messages are received, in bytes per second. Acknowledgements are delayed to enforce
+    /// it, so that large bodies cannot saturate the network.
     private static let bytesPerSecond = 8 << 20
     /// The maximum size of the buffered messages, in bytes. The prefetch count alone is not a hard limit, because
     /// RabbitMQ 3.10 delivers a stream in whole chunks.
@@ -76,7 +76,8 @@ final class Inbox: Sendable {
     /// Ends the reading and closes the connection. If this is called more than once, the first reason is kept.
     func fail(_ reason: String) { _ = end(with: .ended(reason)) }
 
-    /// See ``MessageSource/dequeue(atMost:)``. Each message is acknowledged no sooner than `hold` after it is taken.
+    /// Removes and returns up to `count` buffered messages, as ``MessageSource/dequeue(atMost:)`` describes. They are
+    /// acknowledged no sooner than `hold` after this call.
     func dequeue(atMost count: Int, acknowledgeAfter hold: Duration) throws(EndpointError) -> [ReadMessage] {
         try contents.withLock { contents throws(EndpointError) in
             // A caller that asks for no messages must also learn that the reading has ended.

@@ -19,11 +19,12 @@ package final class MessageMover: MessageMoving {
     /// Where the addresses come from. An address is never used if it turns out to reach a different broker than the
     /// management API.
     package enum Origin: Sendable {
-        /// The broker's list of listeners: an address is used only if it is proven to reach that broker.
+        /// The addresses come from the broker's list of listeners. Each is used only if it is proven to reach that
+        /// broker.
         case listeners
-        /// The user: an address is used even if no proof is possible.
+        /// The user has given the addresses. They are used even if it cannot be proven which broker they reach.
         case user
-        /// The broker in this process: its addresses need no proof.
+        /// The addresses belong to the broker in this process, so they need no proof.
         case thisProcess
     }
 
@@ -113,7 +114,8 @@ package final class MessageMover: MessageMoving {
         try await run(plan, at: endpoint, hold: nil, to: destination, report: report)
     }
 
-    /// See ``MovePlan/read(_:at:to:)``.
+    /// Reads the source and the target of an order, and plans the move. `other` is the target's broker and vhost, or
+    /// nil if they are the source's.
     package func plan(
         _ order: MoveOrder, at endpoint: any Inspecting, to other: Destination?
     ) async throws(EndpointError) -> MovePlan {

@@ -23,7 +23,7 @@ struct MoveLedger {
         case refused
         /// It is unknown whether the target has it.
         case unsure
-        /// It is settled, but an earlier message is not.
+        /// It has been counted as moved, and remains in the list only because an earlier message is unanswered.
         case settled
     }
 
@@ -80,7 +80,7 @@ struct MoveLedger {
         tally.staying[reason, default: 0] += 1
     }
 
-    /// A delivery was published to the target. The fingerprint identifies it if the broker returns it.
+    /// Records that a delivery was published to the target. The fingerprint identifies it if the broker returns it.
     mutating func publish(_ tag: UInt64, fingerprint: Int) {
         tally.seen += 1
         unanswered += 1
@@ -88,8 +88,8 @@ struct MoveLedger {
         published.append(Published(tag: tag, fingerprint: fingerprint))
     }
 
-    /// The broker returned a message because it is unroutable. Its confirm follows. Returns false if no published
-    /// message has this fingerprint.
+    /// Records that the broker returned a message because it is unroutable. Its confirm follows. Returns false if no
+    /// published message has this fingerprint.
     mutating func recordReturn(fingerprint: Int) -> Bool {
         guard let position = published.firstIndex(where: { $0.isWaiting && $0.fingerprint == fingerprint }) else {
             return false
@@ -98,13 +98,14 @@ struct MoveLedger {
         return true
     }
 
-    /// Marks all unconfirmed messages as unsure. They stay in their source queue even if a confirm arrives later.
+    /// Records that it is unknown whether the target has the unconfirmed messages. They stay in their source queue even
+    /// if a confirm arrives later.
     mutating func markUnconfirmedAsUnsure() {
         for position in published.indices where published[position].isWaiting { markAsStaying(position, .unsure) }
     }
 
-    /// The target confirmed or refused the message with this number, or with `multiple` all up to it. Returns the
-    /// acknowledgements to send.
+    /// Records that the target confirmed or refused the message with this number, or with `multiple` all up to it.
+    /// Returns the acknowledgements to send.
     mutating func recordConfirm(_ sequence: UInt64, multiple: Bool, isAck: Bool) -> [Acknowledgement] {
         guard sequence >= firstSequence, sequence - firstSequence < UInt64(published.count) else { return [] }
         let lastOffset = Int(sequence - firstSequence)
@@ -149,7 +150,8 @@ struct MoveLedger {
         return acknowledgements
     }
 
-    /// The connections are closed: messages published and not acknowledged may be at both places.
+    /// Gives up on the published messages that are not acknowledged yet, because the move is over. Those that the
+    /// target may have are counted as possible duplicates.
     mutating func abandon() {
         tally.unsure += published.count { $0.state == .taken || $0.state == .unsure }
         published.removeAll()

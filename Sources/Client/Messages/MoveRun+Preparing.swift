@@ -16,8 +16,8 @@ extension MoveRun {
     /// Checks both ends of a move and measures its target. No message is touched yet.
     ///
     /// - Parameters:
-    ///   - consuming: On `loop`; needed if the source is a queue.
-    ///   - publishing: On `loop`; needed if the target is a broker.
+    ///   - consuming: The connection to the source, on `loop`. It is needed if the source is a queue.
+    ///   - publishing: The connection to the target, on `loop`. It is needed if the target is a broker.
     /// - Throws: A `ClientError` if the broker refuses, a `MessageFileError`, or an `EndpointError` if a limited target
     ///   cannot be measured.
     static func prepare(

@@ -52,7 +52,8 @@ final class MoveRun: @unchecked Sendable {
     private let order: MoveOrder
     private var router: MoveRouter
     private let safety: SafetyCopy
-    /// See ``MovePlan/notableTexts``; nil if the properties of every message are decoded.
+    /// The byte strings to search for in a message's raw properties, to decide whether they must be decoded
+    /// (``MovePlan/notableTexts``). Nil if the properties of every message are decoded.
     private let notableTexts: [[UInt8]]?
     private let source: any MoveSource
     private let target: any MoveTarget
@@ -64,7 +65,7 @@ final class MoveRun: @unchecked Sendable {
     private var ledger: MoveLedger
     /// When a message last arrived, or was confirmed or refused.
     private var heardAt = NIODeadline.now()
-    /// The lack of room at the target that the first postponed delivery is waiting on; nil if there is none.
+    /// Why the first postponed delivery does not fit into the target; nil if no delivery is waiting for room.
     private var shortage: TargetRoom.Shortage?
     private var isMeasuring = false
     /// The permissions that the broker was asked about. The router knows which of them are missing.
@@ -83,7 +84,8 @@ final class MoveRun: @unchecked Sendable {
     private var isFinished = false
     private var failure: ClientError?
     private var problem: String?
-    /// Deliveries that arrived while the window or the target was full.
+    /// The deliveries that must wait, because too many messages are unsettled, the target is full, or a permission is
+    /// being checked.
     private var postponed = CircularBuffer<(delivery: KeptDelivery, message: ReadMessage)>()
     /// The number of messages received from the source.
     private var received = 0
@@ -249,7 +251,7 @@ final class MoveRun: @unchecked Sendable {
         pauseOrResumeSource()
     }
 
-    /// The target has confirmed or refused a message; with `multiple`, all up to it.
+    /// Called when the target has confirmed or refused a message; with `multiple`, all up to it.
     func handleConfirm(_ number: UInt64, multiple: Bool, isAck: Bool) {
         loop.preconditionInEventLoop()
         guard safety.mustFlushBeforeAcknowledging else { return applyAnswer(number, multiple: multiple, isAck: isAck) }
@@ -273,7 +275,7 @@ final class MoveRun: @unchecked Sendable {
         if ledger.isRefused { end(because: "the target rejects messages; it may be full") }
     }
 
-    /// The broker has returned a message.
+    /// Handles a published message that the broker has returned. Ends the move if it cannot tell which message it is.
     func handleReturn(_ message: ClientMessage) {
         loop.preconditionInEventLoop()
         // Skip the content header's class ID, weight and body size (12 bytes) to get the properties.
@@ -314,7 +316,7 @@ final class MoveRun: @unchecked Sendable {
         resumeWaiterIfDone()
     }
 
-    /// A connection or a channel has ended.
+    /// Ends the move because one of its connections or channels has ended. Only the first error is kept.
     func fail(_ error: ClientError) {
         loop.preconditionInEventLoop()
         failure = failure ?? error
@@ -349,7 +351,8 @@ final class MoveRun: @unchecked Sendable {
         return ReadMessage(message, keptBytes: order.selection.isEmpty ? 0 : .max)
     }
 
-    /// A delivery stays in its queue. See ``MoveLedger/hold(_:_:)``.
+    /// Leaves a delivery unacknowledged, so that it returns to its queue at the end of the move. `reason` is nil if the
+    /// move had already taken enough messages.
     private func hold(_ delivery: ClientChannel.Delivery, _ message: ReadMessage, _ reason: StayReason?) {
         ledger.hold(delivery.tag, reason)
         if order.source == .queue {
@@ -490,7 +493,8 @@ final class MoveRun: @unchecked Sendable {
         properties.reset()
         try ContentHeader.rewriteProperties(of: header, into: &properties, adding: added, change)
         guard !keys.isEmpty else { return 0 }
-        // The name is one byte for its length, and "BCC". The array and each key begin with a type and a length.
+        // The header's name takes 4 bytes: one for its length, and "BCC". The array and each key in it begin with a
+        // 1-byte type and a 4-byte length.
         let nameBytes = 4
         let typeAndLengthBytes = 5
         return keys.reduce(nameBytes + typeAndLengthBytes) { $0 + typeAndLengthBytes + $1.count }
@@ -549,8 +553,8 @@ final class MoveRun: @unchecked Sendable {
 
     // MARK: Waiting
 
-    /// Whether the source should deliver more. `isTaking` alone is not enough, because on a busy machine `move` may
-    /// take many seconds to resume and clear it.
+    /// Whether the source should deliver more. This also checks `hasEnough`, because on a busy machine `move()` may
+    /// take many seconds to wake up and clear `isTaking`.
     private var wantsMore: Bool { isTaking && !hasEnough }
 
     private var hasEnded: Bool { isStopped || failure != nil || problem != nil }

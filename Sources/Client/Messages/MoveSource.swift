@@ -7,7 +7,8 @@ internal import WarrenMessagesModel
 /// Where a ``MoveRun`` takes its messages from. All members except the `async` ones must be used on the run's event
 /// loop.
 protocol MoveSource: AnyObject, Sendable {
-    /// How many messages may be acknowledged while the source still delivers; nil for no limit. See ``MoveLedger``.
+    /// How many messages may be acknowledged while the source still delivers; nil for no limit. The limit exists
+    /// because each acknowledgement lets the broker deliver another message.
     var allowance: Int? { get }
     /// Whether the source has no more messages.
     var isExhausted: Bool { get }
@@ -48,7 +49,7 @@ extension MoveSource {
 /// The messages of a queue, from a consumer. An auto-delete queue is read with `basic.get`: the broker would delete it
 /// when the consumer leaves.
 final class QueueSource: MoveSource {
-    /// How long a queue may deliver nothing before it is asked whether anything is left.
+    /// How long a queue may deliver nothing before the move checks whether it is empty.
     private static let quiet: TimeAmount = .milliseconds(250)
     /// How long a non-empty queue may deliver nothing before the move gives up, if the silence has a likely cause: the
     /// queue has another consumer, or held messages have used up the prefetch count.
@@ -131,7 +132,8 @@ final class QueueSource: MoveSource {
         return gets.sent < start.ready && gets.sent < getLimit(for: run)
     }
 
-    /// How many deliveries a consumer would have received by now.
+    /// The maximum total number of `basic.get` requests so far. It is the number of deliveries that a consumer's
+    /// prefetch count would have allowed by now.
     private func getLimit(for run: MoveRun) -> Int {
         guard order.holdsMessages else { return order.count }
         return order.prefetch + (order.keeps ? 0 : run.progress.taken)

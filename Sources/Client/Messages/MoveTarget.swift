@@ -66,7 +66,7 @@ final class BrokerTarget: MoveTarget {
     func finish() async { channel.onLoop { $0.dropCallbacks() } }
 }
 
-/// A file. A message counts as confirmed once it is synced.
+/// Writes the messages to a file. A message counts as confirmed once it is synced to disk.
 final class FileTarget: MoveTarget {
     private static let maxBatchBytes = 4 << 20
 
@@ -116,7 +116,7 @@ final class FileTarget: MoveTarget {
     }
 }
 
-/// Confirms every message, and keeps none.
+/// A target that confirms every message and stores none. It is used when messages are dropped or only looked at.
 final class NoTarget: MoveTarget {
     private let count: NIOLoopBoundBox<UInt64>
 

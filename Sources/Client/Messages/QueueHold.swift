@@ -10,8 +10,8 @@ internal import WarrenTopology
 /// their delivery tags, so a move affects exactly the chosen ones, even if some are identical or the queue has other
 /// consumers.
 ///
-/// Messages are read in rounds, each with a new consumer, so that the body sizes seen so far can limit the size of the
-/// next round.
+/// Messages are read in batches, called rounds. Each round uses a new consumer, so that the body sizes seen so far can
+/// limit the size of the next round.
 final class QueueHold: MessageSource, MessageMoving {
     private struct Contents {
         var newMessages: [ReadMessage] = []
@@ -267,7 +267,7 @@ final class QueueHold: MessageSource, MessageMoving {
     /// Puts the messages back. Waits for a running move first, because its messages would otherwise be duplicated.
     func close() async {
         let closing = contents.withLock { contents in
-            // A new task, because this one may be cancelled.
+            // Use a new task, so that the messages are put back even if the calling task is cancelled.
             let closing = contents.closing ?? Task { [reading = contents.reading] in await putBack(after: reading) }
             contents.closing = closing
             contents.timer?.cancel()

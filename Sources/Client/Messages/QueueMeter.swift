@@ -5,8 +5,8 @@ internal import WarrenManagementModel
 struct QueueMeter: Sendable {
     /// How long the management API may take to catch up with the message count that AMQP reports.
     private static let statisticsPatience: Duration = .seconds(60)
-    /// The shorter wait for a queue whose length keeps changing, so that the two counts may never agree. RabbitMQ's
-    /// statistics are up to 10 s behind.
+    /// How long to wait for the management API's message count to match AMQP's if the queue's length keeps changing.
+    /// The two may then never agree. RabbitMQ's statistics are up to 10 s behind.
     private static let changingPatience: Duration = .seconds(10)
     private static let interval: Duration = .milliseconds(500)
 

@@ -21,12 +21,12 @@ final class SafetyCopy: Sendable {
     }
 
     private struct Contents {
-        /// By delivery tag.
+        /// The messages that are at risk, keyed by their delivery tags.
         var entries: [UInt64: Entry] = [:]
         /// All deliveries up to this tag have left their queue.
         var leftUpTo: UInt64 = 0
         var hasUnwritten = false
-        /// The queues in which `whenAdded` applies.
+        /// The target queues that could lose a message, according to the `whenAdded` hazards of the entries.
         var targets: Set<ExactName> = []
         var report: ReturnReport?
 
@@ -39,7 +39,7 @@ final class SafetyCopy: Sendable {
     /// queues.
     private static let patience: Duration = .seconds(2)
     private static let interval: Duration = .milliseconds(100)
-    /// With more target queues than this, Warren does not wait to see them emptied.
+    /// The maximum number of target queues for which Warren waits until consumers have emptied them.
     private static let maxWatchedTargets = 16
 
     private let queue: QueueID
@@ -98,7 +98,7 @@ final class SafetyCopy: Sendable {
         flush { $0.map(onFailure) }
     }
 
-    /// A message was acknowledged in its queue; with `multiple`, so were all before it.
+    /// Records that a message was acknowledged in its source queue. With `multiple`, so were all earlier ones.
     func markAcknowledged(_ tag: UInt64, multiple: Bool) {
         contents.withLock { if multiple { $0.leftUpTo = tag } else { $0.entries[tag]?.hasLeft = true } }
     }
@@ -203,7 +203,7 @@ extension SavedMessage {
         do throws(WireError) {
             try ContentHeader.rewriteProperties(of: message.header, into: &properties, HeaderChange.forRepublishing)
         } catch {
-            // The body is still worth keeping.
+            // The properties cannot be read, so save the message without them. Its body is still worth keeping.
             properties.reset()
             BasicProperties().encode(into: &properties)
         }

@@ -10,7 +10,7 @@ internal import WarrenTopology
 struct TargetRoom {
     typealias Capacity = QueueBehaviour.Capacity
 
-    /// A measurement that is needed.
+    /// A request to measure the length of a target queue, and perhaps its size in bytes.
     struct Request: Sendable {
         let queue: QueueInfo
         let capacity: Capacity
@@ -21,7 +21,7 @@ struct TargetRoom {
         let wantsBytes: Bool
     }
 
-    /// A measurement of a queue.
+    /// The result of measuring a queue: its message counts, and perhaps its size.
     struct Length: Hashable, Sendable {
         var ready: Int
         /// The number of all messages, ready or not; nil if it was not requested.
@@ -64,7 +64,8 @@ struct TargetRoom {
     /// The queues that drop messages when they are full, and that other clients were seen to use.
     private(set) var sharedQueues: Set<ExactName> = []
 
-    /// Half of the limit stays free in a queue that others use, and a tenth in one that seems idle.
+    /// A queue's limit is divided by these to get the room that is left free for other publishers: half of the limit in
+    /// a queue that others use, and a tenth in one that seems idle.
     private static let sharedHeadroomDivisor = 2
     private static let idleHeadroomDivisor = 10
     /// Caps an estimate of bytes, so that converting it to `Int` cannot overflow.
@@ -87,7 +88,8 @@ struct TargetRoom {
         return allowance
     }
 
-    /// The first measurement of a queue, or one that checks whether a queue that seems full really is full.
+    /// Creates the request for a complete measurement. It is used the first time, and to check whether a queue that
+    /// seems full really is full.
     func fullMeasurement(of queue: QueueInfo, _ capacity: Capacity) -> Request {
         Request(
             queue: queue, capacity: capacity, wantsTotal: capacity.dropsHead,

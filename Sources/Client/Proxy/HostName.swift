@@ -5,7 +5,7 @@ package struct HostName: Hashable, Sendable {
     /// The host in lower case, without the brackets of an IPv6 address.
     package let text: String
 
-    /// Takes a host with or without brackets.
+    /// Creates a host name. Any brackets around an IPv6 address are removed.
     package init(_ host: some StringProtocol) { text = host.lowercased().filter { $0 != "[" && $0 != "]" } }
 
     /// Whether the host is `localhost`, in 127.0.0.0/8, or ::1, in any spelling of the address.

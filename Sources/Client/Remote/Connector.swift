@@ -25,7 +25,7 @@ package struct Connector: Sendable {
     /// attempt has its own timeout.
     private static let searchTimeout: Duration = .seconds(3600)
 
-    /// One for each node; never empty.
+    /// The addresses that the user gave, one for each node; never empty.
     private let addresses: [BrokerAddress]
     private let user: String?
     private let knock: Knock
@@ -133,8 +133,9 @@ package struct Connector: Sendable {
         }
     }
 
-    /// Tries all nodes at once and returns the first answer. Only an answer from the fallback to plain HTTP waits for
-    /// the other nodes. Returns nil if all addresses are complete URLs and none answers.
+    /// Tries all nodes at once and returns the first answer. An answer that came only after falling back from HTTPS to
+    /// plain HTTP is held back until the other nodes have been tried. Returns nil if all addresses are complete URLs
+    /// and none answers.
     private func firstAnswer(_ login: Login?) async throws -> Answer? {
         try await withThrowingTaskGroup(of: [Answer]?.self) { group in
             defer { group.cancelAll() }

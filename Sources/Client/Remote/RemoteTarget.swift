@@ -40,7 +40,8 @@ package struct RemoteTarget: Sendable {
         /// A bearer token that was already read from the context's token source. It is used before that source is read
         /// again.
         package var firstToken: String?
-        /// A login that the user has typed. It replaces every other.
+        /// A login that the user has typed. It overrides the user and password from the context, the URL and the
+        /// environment.
         package var login: Login?
         /// The virtual host that the user has chosen; nil for all.
         package var vhost: String?
@@ -63,7 +64,7 @@ package struct RemoteTarget: Sendable {
                 authorities: context?.authorities, certificate: context?.certificate, key: context?.key)
         }
 
-        /// Makes one request at a URL; see `Connector.Knock`.
+        /// Checks whether a broker at `url` accepts the login, and throws if not. It serves as a `Connector.Knock`.
         @Sendable package func tryLogin(at url: String, as login: Login?) async throws {
             var plan = self
             plan.urls = [url]

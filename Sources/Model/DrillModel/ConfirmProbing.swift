@@ -8,7 +8,7 @@ package protocol ConfirmProbing: Sendable {
     ///
     /// - Parameters:
     ///   - name: The vhost of the queues, and the prefix of their names.
-    ///   - origin: Time 0 of the reports.
+    ///   - origin: The instant from which the times in the reports are counted.
     func run(_ name: QueueID, origin: ContinuousClock.Instant, report: @escaping @Sendable (ProbeReading) -> Void) async
 }
 

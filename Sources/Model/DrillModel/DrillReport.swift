@@ -12,7 +12,7 @@ package struct DrillReport: Hashable, Sendable, Codable {
         case failsAsDocumented = "fails as documented"
         /// The experiment was stopped, or broke off for a reason that says nothing about the claim.
         case unfinished
-        /// The broker broke its promise.
+        /// The claim is false, although the broker promises that it holds.
         case fails
 
         /// Whether `left` is a milder verdict than `right`.

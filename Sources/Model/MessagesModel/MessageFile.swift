@@ -8,7 +8,7 @@ package struct MessageFileError: Error, Hashable, CustomStringConvertible {
 
     package init(_ description: String) { self.description = description }
 
-    /// The error of the last system call.
+    /// Creates the error for a failed system call from `errno`, in the form "cannot read PATH: REASON".
     package init(cannot verb: String, _ path: String) {
         self.init("cannot \(verb) \(path): \(String(cString: strerror(errno)))")
     }

@@ -1,6 +1,6 @@
 package import WarrenManagementModel
 
-/// An order to move or copy messages, and where to.
+/// A request to move, copy, save or delete messages: which ones, from where, and to where.
 package struct MoveOrder: Hashable, Sendable {
     /// Where the messages are taken from.
     package enum Source: Hashable, Sendable {
@@ -15,9 +15,9 @@ package struct MoveOrder: Hashable, Sendable {
 
     /// Where messages go.
     package enum Target: Hashable, Sendable {
-        /// This queue and no other; see ``MoveRouter``.
+        /// The queue with this name. ``MoveRouter`` publishes each message so that it reaches no other queue.
         case queue(String)
-        /// This exchange, each message with the routing key that it has.
+        /// The exchange with this name. Each message keeps its routing key.
         case exchange(String)
         /// The queue in which each message failed; see ``ReadMessage/failure``.
         case origin
@@ -43,14 +43,15 @@ package struct MoveOrder: Hashable, Sendable {
     package var body: [UInt8]?
     /// The directory for a copy of the messages that the broker could drop because of this order; nil to keep no copy.
     package var safetyCopies: String?
-    /// Whether to move messages that were visibly published over another protocol, even if the plan did not warn of
-    /// that.
+    /// Whether to move messages whose headers show that they were published over another protocol, such as MQTT, even
+    /// if the user was not warned that they lose fields.
     package var allowsConversion = false
     /// How many unread messages to take from the queue after the listed ones, with the same target and selection. This
     /// applies only if the listed messages are held.
     package var remainder = 0
 
-    /// Whether the user has seen where the listed messages go. If not, they are treated like unread messages.
+    /// Whether the user has seen where the listed messages go. If not, the user counts as warned only about the queues
+    /// that the topology suggests as their origins.
     package var isReviewed = true
     /// Which half of a ``Conversion`` this is; nil for any other order.
     package var conversionLeg: Conversion.Leg?
@@ -101,7 +102,8 @@ package struct MoveOrder: Hashable, Sendable {
     /// The messages of a ``Source/listed(_:)``; empty for any other source.
     package var listed: [ReadMessage] { if case .listed(let messages) = source { messages } else { [] } }
 
-    /// Applies this order to messages that are already held. `waiting` is the number of unread messages in their queue.
+    /// Returns an order for the messages in `held` that this order selects. `waiting` is the number of unread messages
+    /// in their queue, from which the rest of ``count`` is taken unless the order only copies.
     package func listing(_ held: [ReadMessage], waiting: Int) -> MoveOrder {
         var order = self
         let selectedMessages = Array(held.filter(selection.matches).prefix(count))
@@ -188,7 +190,8 @@ package struct MessagesAtRisk: Hashable, Sendable {
 
 /// The progress of a move, or its result.
 package struct MoveTally: Hashable, Sendable {
-    /// Messages that the broker has confirmed at their new place, and that are gone from the old one unless kept.
+    /// The number of messages that were confirmed at the target. Unless the order copies them, they have left the
+    /// source.
     package var moved = 0
     /// Messages looked at so far.
     package var seen = 0
@@ -202,8 +205,8 @@ package struct MoveTally: Hashable, Sendable {
     /// The messages that the broker could drop: one entry for each safety copy, and entries for messages without a
     /// copy.
     package var atRisk: [MessagesAtRisk] = []
-    /// Whether ``moved`` is only an estimate. It is if a shovel moves the messages, because the shovel's count is
-    /// seconds old.
+    /// Whether ``moved`` is only an estimate. This is the case if a shovel moves the messages, because the shovel's
+    /// count is seconds old.
     package var isEstimate = false
     /// Messages that were not looked at, because the limit of held messages was reached.
     package var beyondLimit = 0

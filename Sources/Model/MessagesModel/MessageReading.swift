@@ -1,7 +1,7 @@
 package import WarrenManagementModel
 
-/// Shows messages without removing any: copies of those that pass an exchange, a stream's, or the first ones of a
-/// queue.
+/// Reads messages without removing any. It can copy those that pass through an exchange (a "tail"), or read a stream, a
+/// file, or the first messages of a queue.
 package protocol MessageReading: Sendable {
     /// Begins to read, and returns when messages can arrive. A tail asks `endpoint` for the exchange's bindings.
     /// - Throws: If reading could not begin. Nothing is left behind on the broker then.
@@ -43,8 +43,8 @@ package enum ReadOrder: Hashable, Sendable {
     case tail(TailOrder)
     /// The messages of a stream, in their order.
     case stream(QueueID, from: StreamStart)
-    /// The first messages of a queue, up to this count. They are held until the reading ends.
-    /// See ``MoveOrder/safetyCopies``.
+    /// The first messages of a queue, up to this count. They are held until the reading ends. `safetyCopies` is the
+    /// directory for copies of those that the broker could drop meanwhile.
     case queue(QueueID, count: Int, safetyCopies: String? = nil)
     /// The messages of a file that pass a filter, in their order. `from` is the queue that the file's first message was
     /// saved from.
@@ -94,7 +94,7 @@ package struct TailOrder: Hashable, Sendable {
         self.rate = min(max(rate, Self.rates.lowerBound), Self.rates.upperBound)
     }
 
-    /// The possible limits, messages per second.
+    /// The allowed values of ``rate``, in messages per second.
     package static let rates = 1...200
 
     /// The prefix of the names of the tails' temporary queues.
@@ -138,7 +138,7 @@ package struct HoldStatus: Hashable, Sendable {
     package var waiting = 0
     /// Whether more are being read.
     package var isReading = true
-    /// See ``MovePlan/isHarmedByReturn``.
+    /// Whether requeueing a held message can make the broker drop or dead-letter it (``MovePlan/isHarmedByReturn``).
     package var isHarmedByReturn = false
     /// The messages that may have been dropped. It is set when the reading is closed.
     package var atRisk: MessagesAtRisk?

@@ -7,7 +7,8 @@ import WarrenAMQP
 /// ```
 package struct MessageSelection: Hashable, Sendable {
     private enum Condition: Hashable, Sendable {
-        /// A name and a text: ``ReadMessage/value(named:)`` must return that text for the name.
+        /// Matches if ``ReadMessage/value(named:)`` returns the second string when it is given the first, as in
+        /// `key=order.eu`.
         case value(String, String)
         /// An age in seconds, counted from ``ReadMessage/since``. A message without a time matches neither condition.
         case olderThan(Int), youngerThan(Int)
@@ -115,7 +116,8 @@ package struct MessageSelection: Hashable, Sendable {
         return isUppercase ? byte | lowercaseBit : byte
     }
 
-    /// Searches bytes, because a body need not be text.
+    /// Whether `bytes` contains the text, ignoring the case of ASCII letters. It compares bytes, because a body need
+    /// not be text.
     private static func contains(_ lowercaseText: [UInt8], in bytes: [UInt8]) -> Bool {
         var start = 0
         var matchLength = 0

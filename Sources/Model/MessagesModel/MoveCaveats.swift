@@ -21,8 +21,8 @@ package struct MoveCaveats: Hashable, Sendable {
     package mutating func count(_ placement: Placement, of order: MoveOrder) {
         if placement.lacksPermission { withoutPermission += 1 }
         if placement.losesRetryRoute { withoutRetryRoute += 1 }
-        // Count the remaining changes only for a conversion, which promises unchanged messages. Any other order
-        // announces them beforehand.
+        // Count the remaining changes only for a conversion, which promises to leave messages unchanged. For any other
+        // order, the user was told about these changes beforehand.
         guard order.conversionLeg != nil else { return }
         if placement.change == .key { withNewKey += 1 }
         if placement.deadLetters != .none { withNewDeadLetterRoute += 1 }

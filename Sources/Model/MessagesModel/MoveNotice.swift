@@ -19,7 +19,8 @@ package struct MoveNotice: Hashable, Sendable {
     /// Whether a warning says that the target may drop messages.
     private(set) var warnsOfTarget = false
 
-    /// How many of the hazards behind a target exchange are reported. An exchange may lead to thousands of queues.
+    /// The maximum number of hazards that are reported for the queues that a target exchange routes to. There may be
+    /// thousands of such queues.
     private static let maxExchangeHazards = 3
 
     /// The queues at the target that drop their oldest messages when they are full.
@@ -61,7 +62,8 @@ package struct MoveNotice: Hashable, Sendable {
                 ?? "No copy is kept, so a message that is dropped is lost.")
     }
 
-    /// The explanation for sending messages back from a queue for which ``MovePlan/isHarmedByReturn`` is true.
+    /// Tells the user that this is the last confirmation. It is shown before messages are sent back from a queue that
+    /// could drop them if they were requeued (``MovePlan/isHarmedByReturn``).
     package static let onlyQuestion =
         "There is no second question once the messages are read, because putting them back could drop them."
 
@@ -284,7 +286,7 @@ package struct MoveNotice: Hashable, Sendable {
 }
 
 extension StayReason {
-    /// "3 stay: no queue takes them at the target".
+    /// Describes why `count` messages were not moved, such as "3 stay: no queue takes them at the target".
     package func clause(count: Int) -> String {
         let (them, their) = count == 1 ? ("it", "its") : ("them", "their")
         let stay = "\(count.grouped) \(count == 1 ? "stays" : "stay"): "

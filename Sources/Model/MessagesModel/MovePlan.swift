@@ -211,15 +211,16 @@ package struct MovePlan: Sendable {
             + (source?.deliveryLimit == nil ? [] : ["x-delivery-count", "x-acquired-count"])
     }
 
-    /// How the source could lose a message that it has just delivered. With `isHeld` the message stays unacknowledged
-    /// until the end; otherwise it is put back only if the move fails.
+    /// The ways in which the source could lose a message that it has just delivered. If `isHeld` is true, the message
+    /// stays unacknowledged until the end of the move. Otherwise it is requeued only if the move fails.
     package func losses(returning message: ReadMessage, isHeld: Bool) -> [Hazard] {
         // Fast path for most messages of a plain move.
         if !isHeld, survivesFirstReturn, message.wasNeverReturned { return [] }
         return source?.losses(returning: message.facts, heldSince: isHeld ? message.receivedAt / 1_000 : nil) ?? []
     }
 
-    /// How the target could lose a message that then exists nowhere else.
+    /// The ways in which the target could lose a moved message. Empty for a copy or a restore, because the original
+    /// still exists then.
     package func losses(adding message: ReadMessage, at placement: Placement) -> [Hazard] {
         guard !order.keeps, !order.isRestore else { return [] }
         return losses(of: message, at: placement)

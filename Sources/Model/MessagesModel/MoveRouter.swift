@@ -9,7 +9,7 @@ package enum StayReason: CaseIterable, Sendable {
     case foreignUser
     /// No queue takes it at the target.
     case unroutable
-    /// Its headers name no origin, or do not identify exactly one other queue that exists.
+    /// It is to be sent back to where it failed, but its headers do not identify exactly one other existing queue.
     case noOrigin
     /// It cannot keep its routing key, and with the new key its dead letter would be dropped.
     case deadLetterRoute
@@ -70,14 +70,14 @@ package struct Placement: Sendable {
 
 /// Decides whether each message of a move is published, and how it is addressed.
 ///
-/// A message that goes to a queue keeps its routing key and reaches only that queue. The first safe way is used:
+/// A message that goes to a queue keeps its routing key and reaches only that queue. It is published in the first of
+/// these ways that is safe:
 ///
 /// 1. Its original exchange, if that provably leads to nothing else.
 /// 2. The default exchange, with the queue's name in `BCC`. The key must not name another queue, and the extra key must
 ///    not change where a dead letter goes.
-/// 3. The default exchange, with the queue's name as the key. The message stays if its dead letter would then be
-/// dropped,
-///    unless the user was warned of that.
+/// 3. The default exchange, with the queue's name as the key. The message is not moved if its dead letter would then be
+///    dropped, unless the user was warned of that.
 ///
 /// A way is skipped once the broker has refused the permission for it.
 package struct MoveRouter: Sendable {
@@ -200,7 +200,8 @@ package struct MoveRouter: Sendable {
         if isReaddressed, !plan.order.allowsReaddressing { return .stays(.readdressing) }
         let decision = place(address.keys[0], into: ConversionNames(plan.order.from).temporary.name, topology)
         guard case .goes(var placement) = decision else { return decision }
-        // Check the permission for the way back. The one for the temporary exchange was checked before the move began.
+        // Check the permission that is needed to move the message back from the temporary queue. The permission for the
+        // temporary exchange was checked before the move began.
         placement.permission = wayBack.permission
         // Keep the `CC` keys, because they route the message's dead letter if its own TTL expires in the temporary
         // queue.
@@ -308,8 +309,8 @@ package struct MoveRouter: Sendable {
     private func mayLoseDeadLetterRoute(_ address: Address) -> Bool {
         let order = plan.order
         if plan.restoresWithoutDeadLetterRoute || order.conversionLeg == .back { return true }
-        // A message whose framework did not record its key cannot keep it. The user saw the warning if they reviewed
-        // the listed messages.
+        // If a framework did not record a message's original routing key, that key cannot be restored. The user saw the
+        // warning if they reviewed the listed messages.
         return address.keys.isEmpty && !order.listed.isEmpty && order.isReviewed
     }
 }

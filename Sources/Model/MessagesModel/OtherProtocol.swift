@@ -127,8 +127,9 @@ package enum OtherProtocol: CaseIterable, Sendable {
         return false
     }
 
-    /// Addresses are /queues/NAME or /exchanges/NAME (RabbitMQ, "AMQP 1.0"). A link with any other address, or with
-    /// none, may lead anywhere.
+    /// Whether a link may be attached to one of the `upstream` queues or exchanges. Its address is normally
+    /// /queues/NAME or /exchanges/NAME (RabbitMQ, "AMQP 1.0"). A link with any other address, or with none, may lead
+    /// anywhere.
     private static func mayLead(
         _ link: SessionInfo.Link, to upstream: (queues: Set<ExactName>, exchanges: Set<ExactName>)
     ) -> Bool {

@@ -30,8 +30,8 @@ package protocol PermissionChecking: MessageMoving {
 }
 
 extension PermissionChecking {
-    /// Why the messages of a plan to send them back should not even be read: they could not be published, and
-    /// requeueing them could drop them. Nil if there is no such reason.
+    /// Checks a plan that sends messages back to where they failed. Returns a reason not to read them at all if they
+    /// could not be published and requeueing them could drop them. Otherwise returns nil.
     /// - Throws: If the broker cannot be asked.
     package func obstacle(to plan: MovePlan, at endpoint: any Inspecting) async throws(EndpointError) -> String? {
         guard plan.isHarmedByReturn else { return nil }
@@ -40,8 +40,9 @@ extension PermissionChecking {
         return try await lackOfRoomAtOrigin(of: plan, at: endpoint)
     }
 
-    /// Says so if the messages do not fit into their origin. This is checked only if there is one possible origin, with
-    /// a length limit and no consumers. With several origins, only the messages could tell which queue needs room.
+    /// Returns an error text if the messages do not fit into their origin. This is checked only if there is one
+    /// possible origin, with a length limit and no consumers. With several origins, only the messages could tell which
+    /// queue needs room.
     private func lackOfRoomAtOrigin(of plan: MovePlan, at endpoint: any Inspecting) async throws(EndpointError)
         -> String?
     {

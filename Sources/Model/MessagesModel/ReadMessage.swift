@@ -2,7 +2,7 @@ package import WarrenAMQP
 package import WarrenManagementModel
 package import WarrenTopology
 
-/// A message that was read, to be shown or chosen.
+/// A message that was read from a broker or a file, so that it can be displayed or selected for a move.
 package struct ReadMessage: Hashable, Sendable {
     /// A property or a header.
     package struct Field: Hashable, Sendable {

@@ -78,7 +78,8 @@ package struct RestoreNotes: Sendable {
         try write(restoredLines.union(lines).lineRanges, to: linesPath)
     }
 
-    /// A note that cannot be read counts as missing, so that no message is left out.
+    /// Reads a note. Returns nil if it is missing or unreadable, so that a damaged note never makes a restore skip a
+    /// message.
     private static func read<Note: Decodable>(_ path: String) -> Note? {
         try? JSONDecoder().decode(Note.self, from: Data(contentsOf: URL(filePath: path)))
     }
@@ -130,7 +131,7 @@ package struct RestoreNotes: Sendable {
 }
 
 extension String {
-    /// FNV-1a as hexadecimal digits. Swift's own hash differs from process to process.
+    /// The FNV-1a hash of the text, in hexadecimal. Unlike Swift's own hash, it is the same in every process.
     package var stableHash: String {
         let offsetBasis: UInt64 = 0xCBF2_9CE4_8422_2325
         let prime: UInt64 = 0x100_0000_01B3

@@ -26,7 +26,7 @@ package struct TailPlan: Hashable, Sendable {
 
     /// The maximum number of bindings that a tail creates.
     package static let maxBindings = 1_000
-    /// The search for the exchange ends after this many exchanges with similar names.
+    /// The maximum number of exchanges with similar names that are searched for the one to tail.
     private static let maxSearchedExchanges = 100_000
 
     package init(bindings: Set<Binding>, uncopiedBindingCount: Int = 0) {

@@ -27,7 +27,7 @@ package struct TakenFile: Sendable {
         try save()
     }
 
-    /// The taken files of a directory, the oldest first.
+    /// The files in a directory that have a marker, the oldest first.
     package static func all(in directory: String) -> [TakenFile] {
         // There is no directory before the first copy.
         let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []

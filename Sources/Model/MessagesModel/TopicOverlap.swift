@@ -29,7 +29,7 @@ struct TopicOverlap {
         switch (one.first, other.first) {
         case (nil, nil): sharedPatterns.insert(shared)
         case ("#", "#"):
-            // Both match any words, until one of the two ends.
+            // Both patterns are at a `#`, so the shared pattern gets a `#` too. Then try ending each of the two first.
             let shared = shared.last == "#" ? shared : shared + ["#"]
             walk(one.dropFirst(), other, after: shared)
             walk(one, other.dropFirst(), after: shared)

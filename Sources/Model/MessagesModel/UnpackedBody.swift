@@ -5,7 +5,7 @@ import WarrenAMQP
 package struct UnpackedBody: Hashable, Sendable {
     /// "gzip" or "deflate".
     package let encoding: String
-    /// At most ``limit`` bytes.
+    /// The decompressed bytes, at most ``limit`` of them.
     package let bytes: [UInt8]
     /// Whether the decompressed body continues beyond ``bytes``.
     package let isCut: Bool
@@ -13,8 +13,8 @@ package struct UnpackedBody: Hashable, Sendable {
     /// Unpacking stops at this many bytes, because a small body may unpack to gigabytes.
     package static let limit = ReadMessage.keptBytes
 
-    /// Nil if the body is not compressed, or is damaged. gzip is recognised by its first bytes, and deflate by
-    /// `content_encoding`.
+    /// Decompresses a message's body. Returns nil if it is not compressed, or is damaged. gzip is recognised by its
+    /// first bytes, and deflate by `content_encoding`.
     package init?(_ message: ReadMessage) {
         let gzipMagicBytes: [UInt8] = [0x1F, 0x8B]
         let isGzip = message.body.starts(with: gzipMagicBytes)

@@ -25,7 +25,8 @@ package struct Forwarder: Hashable, Sendable {
     package let kind: Kind
     /// The shovel, or the upstream of the link. A static shovel has no vhost.
     package let id: ObjectID
-    /// See ``FederationLink/identity``; nil unless it is a link that the broker lists.
+    /// The ID of the federation link, which is made from its two ends (``FederationLink/identity``). Nil for a shovel,
+    /// and for a link that the broker does not list.
     package private(set) var linkIdentity: ObjectID?
     /// The ends that it consumes from and publishes to. Each is nil if the broker does not report it.
     package let source: End?
@@ -148,7 +149,8 @@ extension Forwarder.End {
 }
 
 extension FederationLink {
-    /// A link has no name, so its ends identify it. They stay the same when the link moves to another node.
+    /// An ID that is made from the link's two ends, because a link has no name. It stays the same when the link moves
+    /// to another node.
     package var identity: ObjectID {
         let upstreamSuffix = upstreamResource.flatMap { $0 == resource ? nil : " (\($0))" } ?? ""
         return ObjectID(vhost: vhost, name: "\(type) \(resource) from \(upstream)\(upstreamSuffix)")

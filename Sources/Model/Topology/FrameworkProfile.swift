@@ -33,7 +33,7 @@ package struct FrameworkProfile: Sendable {
         case word(String), prefix(String), suffix(String), whole(String)
     }
 
-    /// A place in a message.
+    /// The part of a message in which a framework records a value.
     package enum Field: Sendable {
         case header(String)
         /// The keys that lead to a string in a JSON body.
@@ -43,7 +43,7 @@ package struct FrameworkProfile: Sendable {
     /// How a failed message names its origin.
     package enum Origin: Sendable {
         case queue(Field)
-        /// As `rabbitmq://host/vhost/name`.
+        /// The field holds the origin's address, in the form `rabbitmq://host/vhost/name`.
         case address(Field)
         case route(exchange: Field, key: Field)
     }

@@ -3,8 +3,9 @@ package import WarrenManagementModel
 /// Answers what a queue will do with a message that is held, returned or added. Every action on messages asks this
 /// type.
 ///
-/// It knows a list of settings and a range of releases, as measured on RabbitMQ 3.10, 3.13, 4.0, 4.2 and 4.3 and on
-/// Warren, and as read in the source of LavinMQ 2.9. Anything else is a ``Hazard``.
+/// It covers only the queue settings and broker releases whose behaviour is known. That behaviour was measured on
+/// RabbitMQ 3.10, 3.13, 4.0, 4.2 and 4.3 and on Warren, and read in the source of LavinMQ 2.9. Any other setting or
+/// release is reported as a ``Hazard``.
 package struct QueueBehaviour: Sendable {
     /// The facts about one message that decide its fate. The defaults describe a message that has not been read.
     package struct Message: Sendable {
@@ -28,9 +29,10 @@ package struct QueueBehaviour: Sendable {
 
     /// How much a queue holds before it drops, dead-letters or refuses a message.
     package struct Capacity: Hashable, Sendable {
-        /// In messages; nil without such a limit.
+        /// The maximum number of messages; nil if there is no such limit.
         package var maxLength: Int?
-        /// In bytes of message bodies; nil without such a limit.
+        /// The maximum total size of the messages in bytes, as ``size(body:properties:)`` counts them; nil if there is
+        /// no such limit.
         package var maxBytes: Int?
         /// Whether the queue drops its oldest messages when it is full. If so, all of its messages count towards the
         /// limit: unacknowledged ones because they may be requeued, and delayed ones and pending dead letters because
@@ -55,9 +57,9 @@ package struct QueueBehaviour: Sendable {
     /// A delivery limit so high that it means "no limit" on every release. The usual -1 is unsafe while any node runs
     /// RabbitMQ 3.13, which then deletes a message at its first return.
     package static let unreachableDeliveryLimit = 1_000_000_000
-    /// Dead letters are followed through at most this many queues.
+    /// The maximum length of a chain of dead-letter queues that is followed to see whether a message survives.
     private static let maxHops = 8
-    /// How many of the queues that get a dead letter are checked for whether they keep it.
+    /// The maximum number of a dead letter's target queues that are checked for one that keeps it.
     private static let maxCheckedTargets = 2
 
     /// The arguments (without `x-`) and policy keys that are taken into account below, or that affect no message.
@@ -73,7 +75,7 @@ package struct QueueBehaviour: Sendable {
         "ha-promote-on-failure", "ha-promote-on-shutdown",
         "max-age", "initial-cluster-size", "stream-max-segment-size-bytes", "stream-filter-size-bytes",
         "federation-upstream", "federation-upstream-set", "federation-upstream-pattern",
-        // For exchanges, in a policy that applies to both.
+        // These keys affect only exchanges, but appear in policies that apply to both queues and exchanges.
         "alternate-exchange", "delayed-message",
     ]
 
@@ -125,7 +127,7 @@ package struct QueueBehaviour: Sendable {
     /// once (RabbitMQ 4.3, "Quorum Queues": delayed retry).
     package var retryDelay: Int? {
         guard isQuorum, broker.mayRun(atLeast: 4, 3) else { return nil }
-        // For the type, the policy wins over the argument.
+        // For `delayed-retry-type`, the policy overrides the queue's argument.
         let type = queue.effectivePolicyDefinition?["delayed-retry-type"] ?? rules["delayed-retry-type"]
         guard type == "all" || type == "returned", let minDelay = rules["delayed-retry-min"]?.integerValue else {
             return nil
@@ -188,7 +190,8 @@ package struct QueueBehaviour: Sendable {
         }
     }
 
-    /// Those of ``hazards(returning:heldSince:)`` after which the message would be in no queue.
+    /// The hazards of requeueing a message that would lose it altogether, instead of dead-lettering it to a queue that
+    /// keeps it.
     package func losses(returning message: Message, heldSince since: Int?) -> [Hazard] {
         withoutDeadLettered(hazards(returning: message, heldSince: since), message, hops: 0)
     }

@@ -14,7 +14,8 @@ struct QueueReleases: Sendable {
     private let title: String
     /// The version of the node that serves the management API.
     private let version: String
-    /// A member's version is nil if its node is down, or if the user may not list nodes.
+    /// The node and the version of each member of the queue. A version is nil if the node is down, or if the user may
+    /// not list nodes.
     private let members: [(node: String, version: String?)]
 
     /// If `nodes` is empty, all members are assumed to run the release of the node that serves the management API.

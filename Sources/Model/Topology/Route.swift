@@ -8,7 +8,7 @@ package typealias RoutingKey = [UInt8]
 /// Where the route depends on something that is not known, such as the message's headers, a queue is among ``queues``
 /// but not among ``certainQueues``.
 package struct Route: Hashable, Sendable {
-    /// A way out of an exchange.
+    /// One hop of a message from an exchange: along a binding, or to the exchange's alternate exchange.
     package enum Step: Hashable, Sendable {
         case binding(BindingInfo)
         case alternate(of: ExactName)

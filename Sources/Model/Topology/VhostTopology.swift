@@ -2,7 +2,7 @@ package import WarrenManagementModel
 
 /// The queues, exchanges and bindings of one virtual host at one moment.
 package final class VhostTopology: Sendable {
-    /// The search for the route of a dead letter ends at this many queues.
+    /// The maximum number of queues that are collected for the route of a dead letter.
     private static let maxDeadLetterTargets = 100
 
     /// The name of the virtual host.

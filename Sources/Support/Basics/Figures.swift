@@ -19,7 +19,8 @@ package enum Figures {
         return String(value)
     }
 
-    /// A rate per second: one decimal below 10, whole below 10,000, then as a count.
+    /// Formats a rate per second. It has one decimal below 10 and none below 10,000. A higher rate gets a unit, as in
+    /// ``count(_:)``.
     package static func rate(_ value: Double?) -> String {
         guard let value, value.isFinite else { return notProvided }
         if value <= 0 { return "0" }

@@ -1,9 +1,9 @@
-/// A text in which `*` stands for any text.
+/// A simple pattern in which `*` matches any text, such as "metrics.*".
 package struct Glob: Hashable, Sendable {
     /// The texts between the stars.
     private let parts: [[UInt8]]
 
-    /// Every text is a valid glob.
+    /// Parses a pattern. This cannot fail, because every text is a valid glob.
     package init(_ text: some StringProtocol) {
         parts = Array(text.utf8).split(separator: UInt8(ascii: "*"), omittingEmptySubsequences: false).map(Array.init)
     }

@@ -18,13 +18,13 @@ package struct Pattern: Hashable, Sendable {
 
     /// Options that change how a pattern matches.
     package struct Options: OptionSet, Hashable, Sendable {
-        /// PCRE2's bits.
+        /// The options as PCRE2's flag bits.
         package let rawValue: UInt32
 
         /// The options that PCRE2's bits stand for.
         package init(rawValue: UInt32) { self.rawValue = rawValue }
 
-        /// As `(?i)`.
+        /// Matches letters regardless of their case, like `(?i)`.
         package static let ignoresCase = Options(rawValue: PCRE2_CASELESS)
         /// As `(*UTF)`: a dot matches a whole character instead of one byte, and case folding also applies to non-ASCII
         /// letters.
@@ -40,7 +40,7 @@ package struct Pattern: Hashable, Sendable {
         /// Whether another broker may accept the text, because it has other limits or another release of PCRE2.
         package let isOnlyHere: Bool
 
-        /// "missing closing parenthesis at byte 1"
+        /// The problem and its position, such as "missing closing parenthesis at byte 1".
         package var description: String { "\(problem) at byte \(offset)" }
     }
 
@@ -65,7 +65,7 @@ package struct Pattern: Hashable, Sendable {
         package private(set) var spent = 0
         private var grantedSteps: Int
 
-        /// Spending the default budget takes a few tenths of a second.
+        /// Creates a budget of `steps`. Using up the default budget takes a few tenths of a second.
         package init(steps: Int = 50 * Pattern.maxSteps) { grantedSteps = steps }
 
         /// Runs one match and charges its steps to the budget. `match` receives its step limit and returns the steps

@@ -14,7 +14,7 @@ package struct MetricsAddresses: Hashable, Sendable {
 
     /// The port of the plugin `rabbitmq_prometheus`.
     private static let defaultPort = 15_692
-    /// At most this many nodes are asked.
+    /// The maximum number of nodes whose metrics are requested.
     private static let maxNodes = 64
     private static let maxURLsPerNode = 6
 
@@ -43,7 +43,7 @@ extension MetricsAddresses {
         return url
     }
 
-    /// One node to ask.
+    /// One node whose metrics are requested, with the URLs at which they may be found.
     struct Target: Hashable, Sendable {
         /// The node that must answer; nil if any node of the cluster may.
         var node: String?

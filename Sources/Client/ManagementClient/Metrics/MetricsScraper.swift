@@ -16,14 +16,15 @@ final class MetricsScraper: Sendable {
         var writeAheadLog: WriteAheadLog?
     }
 
-    /// Why a node's counts are missing, for a person.
+    /// Why a node's counts are missing, as text for the user.
     struct Failure: Error {
         var reason: String
     }
 
-    /// A node that did not answer is left alone for this time, so that it does not delay every refresh.
+    /// How long a node that failed slowly is skipped before it is tried again, so that it does not delay every refresh.
     private static let retryWait: Duration = .seconds(30)
-    /// A failure faster than this does not delay a refresh, so the node is retried at the next refresh.
+    /// The longest time that a failed request may take for its node to be retried at the next refresh. Such a quick
+    /// failure does not delay the refresh.
     private static let quickFailure: Duration = .seconds(1)
     /// The size limit is high because the metrics of 100,000 queues take 50 MB. They are parsed as they arrive.
     private static let limits = RemoteLimits(
@@ -279,9 +280,9 @@ extension QueueCounts.Entry {
         settled = (settled ?? 0) &+ (lighterEntry.settled ?? 0)
     }
 
-    /// Ranks the entries of nodes that report the same queue; the highest wins. A leader ranks above a follower.
-    /// RabbitMQ 3 does not say which node leads, so there the larger message count wins, to avoid understating what a
-    /// purge would delete.
+    /// The rank of this entry among those of other nodes for the same queue. The highest rank wins. A leader ranks
+    /// above a follower. RabbitMQ 3 does not say which node leads, so there the larger message count wins, to avoid
+    /// understating what a purge would delete.
     fileprivate var weight: Int {
         let followerWeight = -2
         let unknownCountWeight = -1

@@ -63,8 +63,8 @@ public struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
         pairs = order.map { pairs[$0] }
     }
 
-    /// Why the table cannot be sent, or could not be read back after a restart; nil if it is valid. Only tables that
-    /// were converted from JSON can be invalid.
+    /// Why the table cannot be sent, or could not be decoded from disk after a restart; nil if it is valid. Only tables
+    /// that were converted from JSON can be invalid.
     public var flaw: String? {
         if let flaw = flaw(depth: 0) { return flaw }
         var writer = WireWriter()

@@ -62,7 +62,7 @@ extension EndpointError {
 }
 
 extension EndpointError: CustomStringConvertible {
-    /// One sentence for a person, free of control characters.
+    /// The error as one sentence for the user, without control characters.
     package var message: String {
         let text =
             switch self {

@@ -53,7 +53,8 @@ public enum LinkFault: String, Hashable, Sendable, Codable, CaseIterable {
     /// The link works again, at full speed.
     case heal
 
-    /// Extra delay on a slow link, milliseconds: short enough that followers still answer the leader in time.
+    /// The extra delay on a slow link, in milliseconds. It is short enough that followers still answer the leader in
+    /// time.
     package static let slowMilliseconds = 50
 }
 

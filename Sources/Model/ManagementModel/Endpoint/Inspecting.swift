@@ -8,7 +8,7 @@ package protocol Inspecting: Sendable {
     /// The broker's product, version and features. The endpoint requests them once and caches them.
     func capabilities() async throws(EndpointError) -> EndpointCapabilities
 
-    /// The broker at a glance.
+    /// The broker's name, version, listeners and totals, as in `/api/overview`.
     func overview() async throws(EndpointError) -> Overview
 
     /// The nodes of the cluster, including those that are down, sorted by name.
@@ -68,7 +68,7 @@ package protocol Inspecting: Sendable {
 }
 
 extension Inspecting {
-    /// Returns none. This is the default for endpoints without operator policies.
+    /// Returns an empty list. This is the default for endpoints without operator policies.
     package func operatorPolicies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] { [] }
 
     /// Reads page by page. This is the default for endpoints without a cheaper way.

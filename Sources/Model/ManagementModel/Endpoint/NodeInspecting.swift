@@ -50,7 +50,8 @@ package struct NodeFigures: Sendable {
         package init(_ id: QueueID) { self.id = id }
     }
 
-    /// Names, versions, and the message counts and totals of the node's own clients. It has no queue totals.
+    /// The node's names and versions, and the message counters and object totals of its own clients. The queue totals
+    /// are not filled in.
     package var overview: Overview
     /// Memory, disk and alarms.
     package var node: NodeInfo

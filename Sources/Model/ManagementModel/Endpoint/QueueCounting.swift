@@ -16,12 +16,12 @@ package struct QueueCounts: Hashable, Sendable {
         package var node: String?
         /// Messages waiting for a consumer, 0 to ``QueueCounts/maxCount``.
         package var ready: Int?
-        /// Messages delivered and not yet acknowledged, in the same range.
+        /// Messages delivered and not yet acknowledged, 0 to ``QueueCounts/maxCount``.
         package var unacknowledged: Int?
-        /// Ready and unacknowledged messages, plus those that a quorum queue delays or keeps as dead letters, in the
-        /// same range.
+        /// Ready and unacknowledged messages, plus those that a quorum queue delays or keeps as dead letters, 0 to
+        /// ``QueueCounts/maxCount``.
         package var total: Int?
-        /// Consumers attached, in the same range.
+        /// The number of consumers, 0 to ``QueueCounts/maxCount``.
         package var consumers: Int?
         /// The number of deliveries to AMQP 0-9-1 clients so far. Prometheus reports it only from RabbitMQ 4.0 on, and
         /// only after the first delivery.
@@ -64,7 +64,7 @@ package struct QueueCounts: Hashable, Sendable {
         }
     }
 
-    /// The maximum number of queues in a census.
+    /// The maximum number of queues in `entries`.
     package static let maxSize = 1_000_000
     /// The largest count that is accepted. A larger one is treated as missing, so that the sum over all queues cannot
     /// overflow.

@@ -6,7 +6,7 @@ package struct QueuePageRequest: Hashable, Sendable {
     package var pageSize: Int
     /// What to sort by; `nil` leaves the broker's own order, which is the cheapest.
     package var sort: QueueSortField?
-    /// Largest first.
+    /// Whether the order is reversed, so that the largest values come first.
     package var descending: Bool
     /// Only queues whose name contains this (or matches it, with `usesRegex`); empty means all.
     package var nameFilter: String

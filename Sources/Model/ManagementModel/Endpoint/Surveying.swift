@@ -65,6 +65,6 @@ package struct KeptCounters: Hashable, Sendable, Codable {
     /// time have the same index.
     package var figures: [String: [Int]]
 
-    /// The metrics may have different numbers of samples.
+    /// Creates the counters. The metrics in `figures` may have different numbers of samples.
     package init(figures: [String: [Int]]) { self.figures = figures }
 }

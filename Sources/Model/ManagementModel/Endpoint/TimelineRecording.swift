@@ -133,7 +133,7 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
             case joined, removed
             /// A node's uptime shows that it has restarted, although the console never saw it down.
             case restarted
-            /// The sides of a partition have stayed apart after the network came back.
+            /// The cluster is still partitioned, although the network between its parts works again.
             case split
         }
 

@@ -1,6 +1,6 @@
 /// A counter or gauge of the broker, with its change per second: `publish` and `publish_details.rate` in the HTTP API.
 ///
-/// `nil` anywhere means "not provided" and is shown as "–"; 0 is a measurement.
+/// A missing value or rate means "not provided" and is shown as "–", whereas 0 is a value that the broker has reported.
 package struct Measured: Hashable, Sendable {
     /// The count, or the gauge's present reading.
     package var value: Int

@@ -34,9 +34,10 @@ extension QueuePageRequest {
 }
 
 extension [Int] {
-    /// Partitioning makes no progress among equal elements, so the number of rounds is limited.
+    /// The maximum number of partitioning steps. A limit is needed because partitioning makes no progress among equal
+    /// elements.
     private static var maxPartitionRounds: Int { 64 }
-    /// Partitioning stops when the part that is left to sort is at most this many times the wanted range.
+    /// Partitioning stops once `part.count <= sortedPartFactor * range.count`. That part is then sorted normally.
     private static var sortedPartFactor: Int { 4 }
 
     /// Sorts just enough that the positions in `range` hold the same elements as after a full sort (quickselect).

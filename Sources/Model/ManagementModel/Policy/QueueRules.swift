@@ -31,7 +31,7 @@ package struct QueueRules: Hashable, Sendable {
         self.init(type: queue.type, arguments: queue.arguments, policy: queue.effectivePolicyDefinition ?? [:])
     }
 
-    /// `policy` has the settings of the policy and the operator policy together.
+    /// Creates the rules of a queue. `policy` must have the merged settings of its policy and its operator policy.
     package init(type: QueueType?, arguments: [String: JSONValue], policy: [String: JSONValue]) {
         self.type = type
         self.arguments = arguments

@@ -1,6 +1,6 @@
 /// One client connection: an item of `/api/connections`.
 ///
-/// A connection that has just opened may be a stub with its name only.
+/// For a connection that has just opened, the broker may report only the name.
 package struct ConnectionInfo: Hashable, Sendable, Codable {
     /// Its name, "HOST:PORT -> HOST:PORT". A request to close the connection uses this name.
     package var name: String
@@ -44,7 +44,7 @@ package struct ConnectionInfo: Hashable, Sendable, Codable {
     package var received: Measured?
     /// Bytes sent, in total and per second.
     package var sent: Measured?
-    /// Sends waiting for the socket.
+    /// The amount of outgoing data that is waiting to be written to the socket (`send_pend`).
     package var sendPending: Int?
     /// The properties that the client sent when it connected.
     package var clientProperties: [String: JSONValue]

@@ -4,7 +4,7 @@ package struct ExpiringCertificate: Hashable, Sendable, Codable {
     package var node: String
     package var port: Int?
     package var file: String
-    /// Seconds since 1970; nil if the broker gives no date.
+    /// When the certificate expires, in seconds since 1970; nil if the broker gives no date.
     package var expiresAt: Double?
 
     package init(node: String, port: Int?, file: String, expiresAt: Double?) {
@@ -31,7 +31,7 @@ package struct RefusedLogins: Hashable, Sendable, Codable {
 
 /// The file in which a node keeps all recent traffic of its quorum queues. It is emptied only when it is full.
 package struct WriteAheadLog: Hashable, Sendable, Codable {
-    /// Bytes.
+    /// The file's current size, in bytes.
     package var size: Int
     /// The size at which it is full, in bytes; nil if the broker does not say.
     package var maxSize: Int?
@@ -45,7 +45,7 @@ package struct WriteAheadLog: Hashable, Sendable, Codable {
 /// What a node's memory is used for: `/api/nodes/NAME?memory=true&binary=true`. To answer, the node inspects all its
 /// processes.
 package struct MemoryBreakdown: Hashable, Sendable, Decodable {
-    /// Bytes by RabbitMQ's categories, such as "quorum_queue_procs" and "binary".
+    /// The bytes used in each of RabbitMQ's memory categories, such as "quorum_queue_procs" and "binary".
     package var categories: [String: Int]
     /// The bytes of the category "binary", which are mostly message bodies, split by the category of the processes that
     /// reference them.

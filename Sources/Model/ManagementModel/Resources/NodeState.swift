@@ -1,6 +1,6 @@
 /// The state of a cluster node, as the broker reports it or as a console has judged it.
 package enum NodeState: String, Hashable, Sendable, Codable {
-    /// It runs and serves.
+    /// The node is running and serves clients.
     case running
     /// It runs but cannot reach a majority, so it serves no clients.
     case minority

@@ -20,7 +20,7 @@ package struct ObjectID: Hashable, Sendable, Codable, Comparable {
         hasher.combine(name.exact)
     }
 
-    /// By vhost, then by name.
+    /// Orders IDs by vhost, and then by name.
     package static func < (left: ObjectID, right: ObjectID) -> Bool {
         left.vhost.exact == right.vhost.exact
             ? left.name.exact < right.name.exact : left.vhost.exact < right.vhost.exact

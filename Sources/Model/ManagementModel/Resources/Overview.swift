@@ -22,11 +22,11 @@ package struct Overview: Hashable, Sendable, Codable {
     package var warrenVersion: String?
     /// "none", "basic" or "detailed": whether the broker computes rates.
     package var ratesMode: String?
-    /// True where the operator has switched statistics off.
+    /// Whether the operator has turned statistics off.
     package var statisticsDisabled: Bool?
     /// Messages over all queues.
     package var queueTotals: QueueTotals
-    /// Objects of each kind.
+    /// How many connections, channels, exchanges, queues and consumers the broker has.
     package var objectTotals: ObjectTotals
     /// Message counters of the whole broker.
     package var messageStats: MessageStats

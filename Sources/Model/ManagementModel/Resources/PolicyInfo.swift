@@ -8,7 +8,7 @@ package struct PolicyInfo: Hashable, Sendable, Codable {
     package var pattern: String
     /// What it is for: "queues", "exchanges" or "all".
     package var appliesTo: String
-    /// Of several policies that match a name, only the one of the highest priority counts.
+    /// The policy's priority. If several policies match a name, only the one with the highest priority applies.
     package var priority: Int
     /// Its settings.
     package var definition: [String: JSONValue]

@@ -1,7 +1,7 @@
 /// One queue: an item of `/api/queues`, or `/api/queues/VHOST/NAME` with its consumers.
 ///
-/// A queue may be a stub: declared moments ago, or its node is down, so that it has a name and no statistics.
-/// `nil` means "not provided" and is shown as "–"; 0 is a measurement.
+/// A queue has only its name and no statistics if it was declared moments ago, or if its node is down. `nil` means "not
+/// provided" and is shown as "–", whereas 0 is a value that the broker has reported.
 ///
 /// Its properties are those of ``QueueFields``. They take a kilobyte, so they are stored on the heap, where pages,
 /// table rows and recordings share one copy.

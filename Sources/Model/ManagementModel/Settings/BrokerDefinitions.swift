@@ -18,7 +18,7 @@ package struct BrokerDefinitions: Hashable, Sendable, Codable {
         package var `internal`: Bool?
         package var arguments: [String: JSONValue]
 
-        /// A queue, or with `type` an exchange.
+        /// Creates the declaration of a queue, or of an exchange if `type` is given.
         package init(
             vhost: String?, name: String, type: String? = nil, durable: Bool, autoDelete: Bool, internal: Bool? = nil,
             arguments: [String: JSONValue]

@@ -4,7 +4,7 @@ package struct GlobalParameter: Hashable, Sendable, Codable {
     package static let clusterName = "cluster_name"
 
     package var name: String
-    /// Any JSON.
+    /// The parameter's value, which may be any JSON value.
     package var value: JSONValue
 
     package init(name: String, value: JSONValue) {
@@ -90,7 +90,7 @@ package struct LimitInfo: Hashable, Sendable, Codable {
     package var owner: String
     /// The name of the limit, such as "max-connections".
     package var name: String
-    /// How many there may be; a negative number means no limit.
+    /// The maximum number of connections, queues or channels; a negative number means no limit.
     package var value: Int
 
     package init(owner: String, name: String, value: Int) {

@@ -5,11 +5,12 @@
 package struct PermissionInfo: Hashable, Sendable, Codable {
     package var user: String
     package var vhost: String
-    /// What the user may declare and delete.
+    /// The pattern for the queues and exchanges that the user may declare and delete.
     package var configure: String
-    /// What the user may publish to, and bind to an exchange.
+    /// The pattern for the exchanges that the user may publish to, and for the destinations of the user's bindings.
     package var write: String
-    /// What the user may consume from, purge, and bind others to.
+    /// The pattern for the queues that the user may consume from and purge, and for the source exchanges of the user's
+    /// bindings.
     package var read: String
 
     /// Creates a permission, which allows everything by default.

@@ -7,7 +7,8 @@ package struct LocalClock: Hashable, Sendable {
 
     package init(offset: Duration) { self.offset = offset }
 
-    /// "11:02:14", or with up to three decimals "11:02:14.000". Empty for a time that is not finite.
+    /// Formats a time as "11:02:14", or with up to three decimals, as in "11:02:14.000". Returns an empty string for a
+    /// time that is not finite.
     package func time(_ seconds: Double, decimals: Int = 0) -> String {
         let localSeconds = seconds + offset / .seconds(1)
         // Larger times are not real, and could overflow when they are converted to whole milliseconds.

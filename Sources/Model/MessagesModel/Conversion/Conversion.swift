@@ -41,7 +41,8 @@ package struct Conversion {
     /// Receives the move that is in progress, and its tally.
     package typealias Report = @Sendable (MoveOrder, MoveTally) -> Void
 
-    /// The way to the temporary queue, and the way back from it.
+    /// The two halves of a conversion: `out` moves the messages to the temporary queue, and `back` moves them from
+    /// there to the final queue.
     package enum Leg: Sendable { case out, back }
 
     /// How long clients may take to stop. RabbitMQ reports a publisher for up to 10 s after its last message.
@@ -177,8 +178,9 @@ package struct Conversion {
         if let refusal = missing.map(\.refusal).min() { throw .conversion("\(refusal), \(advice)") }
     }
 
-    /// Checks that the user may create the bindings that the way back needs. It does so by trying them, because only
-    /// administrators may read permissions. Recreating an existing binding changes nothing.
+    /// Checks that the user may create the bindings that are needed to move the messages back from the temporary queue.
+    /// It does so by trying them, because only administrators may read permissions. Recreating an existing binding
+    /// changes nothing.
     private func requirePermissions() async throws(EndpointError) {
         for binding in try await bindings(of: queue) { try await endpoint.bind(binding) }
         try await declareExchange()
@@ -244,8 +246,8 @@ package struct Conversion {
         if let existingQueue {
             let isOnWayBack = try await hasBegunWayBack()
             if existingQueue.type == .quorum {
-                // The policy was added before the way back began. If it is missing now, the user cleared it on purpose,
-                // perhaps because the queue was full, so do not add it again.
+                // The policy was added before an earlier run began to move the messages back. If it is missing now, the
+                // user cleared it on purpose, perhaps because the queue was full, so do not add it again.
                 if isOnWayBack { return nil }
                 // A client may have declared this queue and filled it. Check that its messages fit, because the
                 // policy's length limit would drop the excess.
@@ -318,7 +320,7 @@ package struct Conversion {
     /// Moves the messages and the bindings of one queue to the other, and deletes the empty one.
     private mutating func transfer(from source: QueueID, to target: QueueID) async throws(EndpointError) {
         try await connectExchange(to: target)
-        // On the way back, move the bindings first, because the messages are routed through them.
+        // When leaving the temporary queue, move the bindings first, because the messages are routed through them.
         if source == temporary { try await moveBindings(from: source, to: target) }
         _ = try await move(from: source)
         // Messages may still arrive in the source. Move those too, and retry if they prevent its deletion.

@@ -92,7 +92,8 @@ package struct ConversionPlan: Sendable {
         return plans
     }
 
-    /// Warns that messages from shared exchanges will lose their route, unless the queue is empty.
+    /// Warns that messages from exchanges that also feed other queues will come back through the default exchange.
+    /// There is no warning if the queue is empty.
     private mutating func warnOfReaddressing(ifHoldingMessages id: QueueID, at endpoint: any Inspecting)
         async throws(EndpointError)
     {
@@ -345,8 +346,9 @@ package struct ConversionPlan: Sendable {
         details = detailSentences(for: queue, becoming: quorumQueue, policySentence: policySentence, on: broker)
     }
 
-    /// The temporary queue gets a delivery limit, because only then do requeued messages keep their position. It also
-    /// gets the old dead-letter settings, so that a message whose own TTL ends there is dead-lettered as before.
+    /// Chooses the settings of the temporary queue. It gets a delivery limit, because only then do requeued messages
+    /// keep their position. It also gets the old dead-letter settings, so that a message whose own TTL ends there is
+    /// dead-lettered as before.
     private mutating func planTemporaryQueue(keepingDeadLetterSettingsOf oldRules: QueueRules) throws(EndpointError) {
         temporary = QueueSettings(
             type: .quorum, arguments: ["x-delivery-limit": .integer(QueueBehaviour.unreachableDeliveryLimit)])
@@ -372,7 +374,7 @@ package struct ConversionPlan: Sendable {
         } else if oldRules["max-priority"] != nil {
             warnings.append("A quorum queue has no priorities on \(broker.productTitle).")
         }
-        // If a message without a body has a size, its properties count towards the limit.
+        // If even a message with an empty body counts towards the byte limit, the queue counts properties too.
         if let capacity, capacity.maxBytes != nil, capacity.size(body: 0, properties: 1) > 0 {
             warnings.append(
                 "Its limit in bytes will count headers too. Messages that do not fit wait in the temporary queue.")

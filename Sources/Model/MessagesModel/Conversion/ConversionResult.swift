@@ -40,7 +40,7 @@ package struct ConversionResult: Hashable, Sendable {
         }
     }
 
-    /// What may have happened to some messages.
+    /// Warnings for the user about messages that may have been duplicated, reordered, changed or dropped.
     package var caveats: [String] {
         [
             late > 0 ? "\(late.counting("message")) arrived meanwhile and may be duplicated or out of order" : nil,
