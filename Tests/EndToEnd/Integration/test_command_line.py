@@ -258,7 +258,9 @@ def test_the_format_for_prometheus_has_no_counts_for_a_broker_that_was_not_read(
 
 @pytest.mark.long
 def test_promtool_accepts_the_format_for_prometheus(warren, broker, tmp_path):
-    output("micromamba", "create", "-y", "-p", tmp_path / "prometheus", "-c", "conda-forge", "prometheus=2.34.0", seconds=600)
+    # Debian 12's package is only unpacked, because installing it would start a server.
+    output("apt-get", "download", "prometheus=2.42.*", cwd=tmp_path, seconds=600)
+    output("dpkg", "-x", next(tmp_path.glob("prometheus_*.deb")), tmp_path / "prometheus")
     for done in metrics(warren, broker):
-        checked = subprocess.run([tmp_path / "prometheus/bin/promtool", "check", "metrics"], input=done.stdout, capture_output=True, text=True)
+        checked = subprocess.run([tmp_path / "prometheus/usr/bin/promtool", "check", "metrics"], input=done.stdout, capture_output=True, text=True)
         assert done.stdout and checked.returncode == 0, checked
