@@ -25,8 +25,8 @@ struct WarrenCommand: AsyncParsableCommand {
     @OptionGroup(visibility: .hidden) var broker: BrokerOptions
     @OptionGroup var display: DisplayOptions
 
-    /// Rejects a mistyped subcommand at the start of the arguments. The parser would otherwise complain about its
-    /// options.
+    /// Rejects a mistyped subcommand at the start of the arguments. Otherwise the parser would report the options
+    /// after it as unknown, instead of the typo.
     static func checkSubcommands(in arguments: some Sequence<String>) throws {
         var command: any ParsableCommand.Type = Self.self
         var path = "warren "

@@ -99,9 +99,8 @@ extension RemoteEndpoint {
         return list
     }
 
-    /// The vhosts among `names` in which the user has no permission. RabbitMQ lists those too if the user has the tag
-    /// "monitoring". Every vhost has a default exchange, so one request for default exchanges finds the vhosts with
-    /// permission.
+    /// The vhosts among `names` in which the user has no permission. RabbitMQ shows a monitoring user every vhost, but
+    /// exchanges only where the user has a permission. So a vhost is closed if its default exchange is not listed.
     private func closedVhosts(among names: [String]) async throws(EndpointError) -> Set<ExactName> {
         let capabilities = try await capabilities()
         guard [.rabbitMQ, .warren].contains(capabilities.product), capabilities.user?.has(.monitoring) == true else {

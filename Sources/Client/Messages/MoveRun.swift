@@ -124,6 +124,7 @@ final class MoveRun: @unchecked Sendable {
         }
     }
 
+    /// Moves the messages, closes the target, and returns the tally with its warnings.
     private func move() async -> MoveTally {
         await onLoop { [self] in tick() }
         do throws(ClientError) {
@@ -132,7 +133,7 @@ final class MoveRun: @unchecked Sendable {
         } catch {
             await onLoop { [self] in fail(error) }
         }
-        var (tally, meter) = await onLoop { [self] in (finish(), publishing?.meter) }
+        var (tally, meter) = await onLoop { [self] in (finishAndTally(), publishing?.meter) }
         await target.finish()
         if let meter, tally.moved > 0 {
             let (plan, exchanges) = await onLoop { [self] in (router.plan, keptExchanges) }
@@ -534,7 +535,7 @@ final class MoveRun: @unchecked Sendable {
         heardAt = .now()
     }
 
-    private func finish() -> MoveTally {
+    private func finishAndTally() -> MoveTally {
         isFinished = true
         ledger.abandon()
         var tally = ledger.tally

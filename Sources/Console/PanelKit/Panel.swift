@@ -93,7 +93,7 @@ extension Panel {
 /// A panel that keeps updating its state while another panel is open.
 package protocol BackgroundPanel: Panel {
     /// Called for each new state of the monitor. If `hasSameLists` is true, only the totals and the nodes have changed.
-    mutating func afterAnswer(_ state: any PanelContext, hasSameLists: Bool)
+    mutating func monitorDidUpdate(_ state: any PanelContext, hasSameLists: Bool)
     /// Called after the console has handled an event, such as a key press or new data.
     mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect]
     /// Its work that continues while other panels are open; nil if there is none.
@@ -101,7 +101,7 @@ package protocol BackgroundPanel: Panel {
 }
 
 extension BackgroundPanel {
-    package mutating func afterAnswer(_ state: any PanelContext, hasSameLists: Bool) {}
+    package mutating func monitorDidUpdate(_ state: any PanelContext, hasSameLists: Bool) {}
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] { [] }
     package static func activity(_ state: any PanelContext) -> Activity? { nil }
 }

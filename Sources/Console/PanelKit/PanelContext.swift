@@ -30,7 +30,9 @@ package protocol PanelContext: Sendable {
     var viewedAt: Duration { get }
     /// When the user last pressed a key, clicked, or came back from the editor.
     var inputAt: Duration { get }
+    /// Whether the screen shows an earlier moment instead of the latest one.
     var showsPast: Bool { get }
+    /// Whether the console plays a recording instead of watching a broker.
     var isReplay: Bool { get }
     var clock: LocalClock { get }
     /// How much time the charts of the overview and of queues show.

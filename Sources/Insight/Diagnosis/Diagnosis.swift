@@ -42,7 +42,7 @@ package struct Diagnosis: Sendable {
 
     /// - Parameters:
     ///   - patience: How long a consumer may hold a message before that counts as a problem, unless it is known to take
-    ///     longer. All other waiting times are multiples of this.
+    ///     longer. Most other waiting times are multiples of this.
     ///   - wallClock: Seconds since 1970 at time 0.
     package init(patience: Seconds = defaultPatience, wallClock: Seconds = 0) {
         self.patience = patience

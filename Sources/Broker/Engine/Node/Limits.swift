@@ -107,8 +107,8 @@ enum Limits {
     /// Limits for reading evicted messages from disk in batches: the number of messages in the first batch, the most
     /// messages in any batch, and roughly the most bytes in a batch.
     static let fetchedFirst = 16
-    static let fetchedMost = 1024
-    static let fetchedBytes = 1_048_576
+    static let maxColdReadMessages = 1024
+    static let maxColdReadBytes = 1_048_576
     /// The estimated size of a stored message, not counting its body.
     static let fetchedOverhead = 160
     /// The most unacknowledged deliveries per channel, and the most channels, that a scan visits in one step.

@@ -21,7 +21,7 @@ extension TransactionOutbox {
             guard !relay.isBackedUp else { return }
             switch steps[nextStep] {
             case .message(let message, _): guard send(message, on: channel, of: relay) else { return }
-            // Only quorum queues keep deliveries for a transaction.
+            // There is nothing to send, because only quorum queues hold deliveries for a transaction.
             case .settlement: break
             case .end(let transaction):
                 relay.send(RelayMark(transaction: transaction, isRepeated: transaction <= repeatsUpTo), on: channel)

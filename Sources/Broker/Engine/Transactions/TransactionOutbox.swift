@@ -226,8 +226,8 @@ final class TransactionOutbox: CommitWaiter {
     func readBack(_ queue: ClassicQueue, from place: Int) {
         var coldEntries: [QueueEntry] = []
         var bytes = 0
-        for place in place..<min(queue.ready.count, place + Limits.fetchedMost) {
-            guard bytes < Limits.fetchedBytes else { break }
+        for place in place..<min(queue.ready.count, place + Limits.maxColdReadMessages) {
+            guard bytes < Limits.maxColdReadBytes else { break }
             guard queue.ready[place].isCold else { continue }
             coldEntries.append(queue.ready[place])
             bytes += Int(queue.ready[place].bodyBytes)

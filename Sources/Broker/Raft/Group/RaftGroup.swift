@@ -55,7 +55,7 @@ public struct RaftGroup: Sendable {
         case leader
     }
 
-    /// The group's number, given by the owner.
+    /// Distinguishes this group from other Raft groups. The code that creates the group chooses it.
     public let id: UInt64
     /// The identity of this member within the group.
     public let member: MemberID

@@ -106,7 +106,7 @@ package struct ConsoleState: PanelContext {
 
         updateProblems()
         for panel in PanelID.allCases { updateList(of: panel) }
-        afterAnswer(in: OverviewPanel.self, hasSameLists: false)
+        monitorDidUpdate(in: OverviewPanel.self, hasSameLists: false)
         tour = settings.hasTour ? Tour() : nil
         if let fileError = (settings.problems + settings.themes.problems).first {
             status = StatusMessage(outcome: .failed, text: "\(fileError)")

@@ -26,9 +26,9 @@ extension ConsoleState {
 
     mutating func afterEvent(in type: (some BackgroundPanel).Type) -> [Effect] { run(type) { $0.afterEvent($1) } ?? [] }
 
-    mutating func afterAnswer<Own: BackgroundPanel>(in _: Own.Type, hasSameLists: Bool) {
+    mutating func monitorDidUpdate<Own: BackgroundPanel>(in _: Own.Type, hasSameLists: Bool) {
         var panelState = self[Own.self]
-        panelState.afterAnswer(self, hasSameLists: hasSameLists)
+        panelState.monitorDidUpdate(self, hasSameLists: hasSameLists)
         self[Own.self] = panelState
     }
 

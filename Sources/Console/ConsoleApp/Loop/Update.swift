@@ -128,7 +128,7 @@ extension ConsoleState {
             updateList(of: .queues)
         }
         if panel != .queues { updateList(of: panel) }
-        for panel in PanelID.inBackground { afterAnswer(in: panel, hasSameLists: hasSameLists) }
+        for panel in PanelID.inBackground { monitorDidUpdate(in: panel, hasSameLists: hasSameLists) }
         if let detail = openDetail { list.detail.followLink(in: detail.lines) }
     }
 

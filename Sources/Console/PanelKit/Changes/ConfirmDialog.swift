@@ -180,11 +180,13 @@ package struct ConfirmDialog: Sendable {
         case (.character, .cancel) where focusOrder.contains(.name) && isPastDelay:
             focus = .name
             typedName.handle(key)
-        case (.right, .cancel), (.left, .confirm): moveFocus(by: focus == .cancel ? 1 : -1)
+        case (.right, .cancel): moveFocus(by: 1)
+        case (.left, .confirm): moveFocus(by: -1)
+        // Space on a button toggles the option to keep a copy.
         case (" ", .cancel), (" ", .confirm):
             guard let index = copyOption else { break }
             focus = .option(index)
-            return press(key, at: now)
+            toggleOption(at: index)
         case (" ", .option(let index)), (.enter, .option(let index)): toggleOption(at: index)
         default: break
         }

@@ -36,8 +36,8 @@ package struct ClusterLog: Hashable, Sendable {
         package var track: ConfirmTrack?
         /// The leaders seen, with the time from which each was seen.
         package var leaders: [Leadership] = []
-        /// When a poll last showed the queue without a leader; 0 if none has. See
-        /// ``ClusterTimeline/Queue/leaderlessAt``.
+        /// When a poll last showed the queue without a leader; 0 if its leader is merely unknown. Nil if it has a
+        /// leader, or if the log is not built from polls. See ``ClusterTimeline/Queue/leaderlessAt``.
         package var leaderlessAt: Double?
         /// The time of the first confirm that arrived after `track` was full and stopped recording; see
         /// ``ClusterLog/catchUp(with:)``.

@@ -106,7 +106,8 @@ package struct ProblemLog: Sendable, Codable {
         {
             return false
         }
-        // The broker reports the problems of the cluster itself, so they end at once, provided that it responds.
+        // Problems of the cluster end at once. But while the broker is unreachable, nothing shows that the others have
+        // ended.
         if problem.kind.isOfCluster { return problem.kind == .brokerUnreachable || observed.contactFailure == nil }
         // A problem ends when its queue is deleted. A mere note ends at once, because it raises no alarm if it returns.
         if problem.subject.type == .queue, observed.queues[problem.subject.id] == nil { return true }

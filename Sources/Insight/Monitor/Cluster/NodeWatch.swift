@@ -187,7 +187,7 @@ struct NodeWatch: Sendable {
         return sites[endpoint].isShared ? assumedNode : nil
     }
 
-    /// Returns an endpoint whose node is running and answers, if the node behind `current` is known not to be running.
+    /// Returns an endpoint whose node is running and answers, if the node behind `current` is in any other state.
     /// Returns nil if the scheduler should keep its endpoint.
     func betterEndpoint(than current: Int, _ cluster: Cluster) -> Int? {
         guard let state = node(at: current).flatMap({ cluster[$0]?.state }), state != .running else { return nil }

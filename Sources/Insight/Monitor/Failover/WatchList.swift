@@ -12,8 +12,9 @@ struct WatchList: Hashable, Sendable {
     /// If a queue with publishes has no confirm for this long, its publishers do not use confirms, and its timeline
     /// would be empty.
     static let silence: Milliseconds = 5_000
-    /// Controls how the watched queues are spread over the nodes. A queue on a node without a watched queue is
-    /// preferred if its publish rate is at least `topRate / spreadFactor`, a tenth of the busiest queue's.
+    /// Controls how the watched queues are spread over the nodes. For the places that replicated queues leave free, a
+    /// queue on a node without a watched queue is preferred if its publish rate is at least a tenth of the busiest
+    /// unreplicated queue's.
     private static let spreadFactor = 10.0
     /// Once more than this many leaders and rates are remembered, only those of listed or watched queues are kept. The
     /// limit is needed because a console that lists only some queues cannot tell which ones were deleted.

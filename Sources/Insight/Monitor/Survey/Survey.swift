@@ -3,8 +3,8 @@ import WarrenManagementModel
 
 /// How a monitor diagnoses its broker.
 package struct DiagnosisOptions: Sendable {
-    /// How long a consumer may hold a message before that counts as a problem. All other waiting times of the diagnosis
-    /// are multiples of it. See ``Diagnosis/Diagnosis/init(patience:wallClock:)``.
+    /// How long a consumer may hold a message before that counts as a problem. Most other waiting times of the
+    /// diagnosis are multiples of it. See ``Diagnosis/Diagnosis/init(patience:wallClock:)``.
     package var patience: Seconds
     /// Whether to poll as fast as is useful, for a short check. Lists are then read as often as they change, and
     /// requests for individual objects are not rate-limited.

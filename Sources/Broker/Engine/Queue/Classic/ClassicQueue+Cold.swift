@@ -8,7 +8,7 @@ struct ReadAhead {
     var runLength = Limits.fetchedFirst
     /// How many more messages may be taken from `ClassicQueue.sorted` before the queue checks whether to load further
     /// messages from disk.
-    var untilCheck = 0
+    var messagesUntilCheck = 0
     var isUnderWay = false
 }
 
@@ -47,7 +47,7 @@ extension ClassicQueue {
             // Check again, because the read may have completed synchronously.
             return firstEntry?.isCold == false
         }
-        reading.untilCheck -= 1
+        reading.messagesUntilCheck -= 1
         if isReadAheadDue(head: head), !reading.isUnderWay { fetch(from: max(head.sequence, reading.checkedUpTo + 1)) }
         return true
     }
@@ -56,7 +56,7 @@ extension ClassicQueue {
     /// previous read covered.
     private func isReadAheadDue(head: QueueEntry) -> Bool {
         // The sequences in `sorted` may have gaps, so count the messages taken instead.
-        guard sorted.isEmpty else { return reading.untilCheck < 0 }
+        guard sorted.isEmpty else { return reading.messagesUntilCheck < 0 }
         let halfRun = UInt64(reading.runLength / 2)
         return reading.checkedUpTo < head.sequence + halfRun
     }
@@ -67,14 +67,15 @@ extension ClassicQueue {
         let (coldEntries, bytes) = collectColdRun(from: sequence)
         // Plan the next read for when consumers have taken half of these messages. There are fewer than `runLength` of
         // them if they reached the byte limit.
-        let actualRunLength = bytes < Limits.fetchedBytes ? reading.runLength : coldEntries.count
-        reading.untilCheck = actualRunLength / 2
+        let actualRunLength = bytes < Limits.maxColdReadBytes ? reading.runLength : coldEntries.count
+        reading.messagesUntilCheck = actualRunLength / 2
         guard !coldEntries.isEmpty else { return }
-        reading.runLength = min(reading.runLength * 2, Limits.fetchedMost)
+        // Each read is twice as long as the one before, so that a long backlog needs few reads.
+        reading.runLength = min(reading.runLength * 2, Limits.maxColdReadMessages)
         reading.isUnderWay = true
-        fetch(coldEntries) { [self] fetch in
+        fetch(coldEntries) { [self] records in
             reading.isUnderWay = false
-            for (index, entry) in coldEntries.enumerated() { warm(entry, from: fetch, index) }
+            for (index, entry) in coldEntries.enumerated() { warm(entry, from: records, index) }
             resumeAfterFetch()
         }
     }
@@ -86,7 +87,7 @@ extension ClassicQueue {
         var bytes = 0
         /// Adds a message to the run if it is cold. Returns false if the run is already full.
         func add(_ entry: QueueEntry) -> Bool {
-            guard coldEntries.count < reading.runLength, bytes < Limits.fetchedBytes else { return false }
+            guard coldEntries.count < reading.runLength, bytes < Limits.maxColdReadBytes else { return false }
             if entry.isCold {
                 coldEntries.append(entry)
                 bytes += Int(entry.bodyBytes)

@@ -149,7 +149,7 @@ extension ClassicQueue {
         var coldEntries: [QueueEntry] = []
         var bytes = 0
         _ = rejected.visit(limit: node.sliceLimit(Limits.deadLettersPerTick)) { entry in
-            guard bytes < Limits.fetchedBytes else { return false }
+            guard bytes < Limits.maxColdReadBytes else { return false }
             if entry.isCold {
                 coldEntries.append(entry)
                 bytes += Int(entry.bodyBytes)

@@ -109,7 +109,7 @@ extension QuorumQueue {
     }
 
     var hasConsumerBehind: Bool {
-        // order-free: any match gives the same result.
+        // order-free: whether any element matches does not depend on the order of iteration.
         subscriptions.values.contains { $0.mustResume }
     }
 

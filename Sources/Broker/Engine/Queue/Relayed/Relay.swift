@@ -219,7 +219,7 @@ final class Relay {
     /// deliveries. This is skipped if a channel is transactional: the home must keep reading, because a transaction may
     /// settle those deliveries.
     private func reportIfClientIsGone() {
-        // order-free: any match gives the same result.
+        // order-free: whether any element matches does not depend on the order of iteration.
         guard isClosing, outbox.isEmpty, !channels.values.contains(where: \.isTransactional) else { return }
         relays.member.write(.relayWindow, number, to: home) { $0.appendNumber(UInt64(0)) }
     }
@@ -445,7 +445,7 @@ final class Relay {
 
     /// Asks the home to close, unless a commit still needs one of the channels.
     func closeUnlessKept() {
-        // order-free: any match gives the same result.
+        // order-free: whether any element matches does not depend on the order of iteration.
         guard !channels.values.contains(where: \.isKept) else { return }
         var writer = WireWriter()
         writer.writeMethodFrame(ConnectionClose(replyCode: Self.replySuccess), channel: 0)

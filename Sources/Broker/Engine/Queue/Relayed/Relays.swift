@@ -72,7 +72,7 @@ final class Relays {
     /// Whether the control plane must wait before it publishes more, because one of its relays has too many bytes
     /// waiting.
     var isControlBackedUp: Bool {
-        // order-free: any match gives the same result.
+        // order-free: whether any element matches does not depend on the order of iteration.
         forControl.values.contains { own[$0]?.isBackedUp ?? false }
     }
 

@@ -47,7 +47,7 @@ package struct FailoverPanel: BackgroundPanel {
         state.failover.target(state.monitor).map(ObjectRef.queue)
     }
 
-    package mutating func afterAnswer(_ state: any PanelContext, hasSameLists: Bool) {
+    package mutating func monitorDidUpdate(_ state: any PanelContext, hasSameLists: Bool) {
         guard !state.showsPast else { return updateForPast(state.monitor) }
         let isAtRest = state.panel == .failover && state.dialog == nil && part == .queues
         update(state.monitor, at: state.now, isAtRest: isAtRest)

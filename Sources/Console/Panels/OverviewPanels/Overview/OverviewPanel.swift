@@ -86,14 +86,17 @@ package struct OverviewPanel: BackgroundPanel {
         guard let newQueue = state.queues.pendingSelection else { return effects }
         select(newQueue, in: .queues)
         declaredQueue = (newQueue.id, state.now)
-        afterAnswer(state, hasSameLists: false)
+        monitorDidUpdate(state, hasSameLists: false)
         return [.await(nil, in: .queues)] + effects
     }
 
     /// Records the traffic, and makes the rows of the overview if it is open.
-    package mutating func afterAnswer(_ state: any PanelContext, hasSameLists: Bool) {
-        if state.showsPast, state.isReplay { traffic = TrafficLog() }
-        if !state.showsPast || state.isReplay {
+    package mutating func monitorDidUpdate(_ state: any PanelContext, hasSameLists: Bool) {
+        if !state.showsPast {
+            traffic.record(state.monitor)
+        } else if state.isReplay {
+            // A replay can jump to any moment, so the samples of other moments are discarded.
+            traffic = TrafficLog()
             traffic.record(state.monitor)
         }
         guard state.panel == .overview, !hasSameLists else { return }

@@ -9,8 +9,8 @@ struct Standstill: Sendable {
     private static let firstPollingPause: Seconds = 330
 
     let seconds: Seconds
-    /// Whether the standstill deserves a warning. It does not if the queue never had a consumer and receives nothing
-    /// new, because its messages were probably parked there on purpose.
+    /// Whether the standstill deserves a warning. It does not if the queue never had a consumer, does not look like a
+    /// delay queue and has received nothing new, because its messages were probably parked there on purpose.
     let isAlarm: Bool
     /// The queue's count of redeliveries when the standstill began.
     private let redeliveredBefore: Int
