@@ -58,7 +58,10 @@ final class DeliveryAudits: Sendable {
     func counts(of queue: String) -> DeliveryAudit.Counts? { audits.withLock { $0[queue]?.counts } }
 
     /// The number of confirmed messages that are neither delivered nor counted as lost yet.
-    var undeliveredCount: Int { audits.withLock { audits in audits.values.reduce(0) { $0 + $1.undeliveredCount } } }  // order-free: a sum
+    var undeliveredCount: Int {
+        // order-free: a sum does not depend on the order of iteration.
+        audits.withLock { audits in audits.values.reduce(0) { $0 + $1.undeliveredCount } }
+    }
 }
 
 /// A clock that advances only while the process runs. Nothing can be delivered while the user has suspended the process
