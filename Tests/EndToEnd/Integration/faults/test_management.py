@@ -89,13 +89,14 @@ def test_a_broker_goes_on_when_20000_consumers_leave_while_one_of_their_queues_i
     client.ready("few")
     with ThreadPoolExecutor(4) as pool:
         try:
-            for _ in range(4):
-                pool.submit(ask)
+            askers = [pool.submit(ask) for _ in range(4)]
             eventually(lambda: len(answers) >= 100, "the first answers")
             client.close()
             eventually(lambda: not any(queue["consumers"] for queue in broker.api("GET", "queues")[1]), "the end of the consumers")
         finally:
             stop.set()
+            for asker in askers:
+                asker.result()
     assert broker.is_running()
 
 
