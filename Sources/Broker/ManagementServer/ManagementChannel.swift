@@ -27,6 +27,17 @@ struct ManagementChannel: HTTPChannelHandler {
     let settings: ManagementSettings
     let tls: ServerTLS?
 
+    /// Creates one decoder before any connection needs one. The Swift 6.3 runtime can crash if two event loops are the
+    /// first to use this generic class.
+    private static let firstDecoder: Void = { _ = makeDecoder() }()
+
+    init(api: ManagementAPI, settings: ManagementSettings, tls: ServerTLS?) {
+        Self.firstDecoder
+        self.api = api
+        self.settings = settings
+        self.tls = tls
+    }
+
     /// Sets up the pipeline of a new connection. Fails and closes the connection if the process is short of file
     /// descriptors.
     func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<Value> {

@@ -49,6 +49,10 @@ final class HTTPTransport: Sendable {
     /// if such a request raced with that close, its result would be unknown.
     private static let idleTimeoutForChanges = TimeAmount.seconds(1)
 
+    /// Creates one decoder before any connection needs one. The Swift 6.3 runtime can crash if two event loops are the
+    /// first to use this generic class.
+    private static let firstDecoder: Void = { _ = ByteToMessageHandler(HTTPResponseDecoder()) }()
+
     let limits: RemoteLimits
     let url: EndpointURL
     let proxy: ProxyServer?
@@ -66,6 +70,7 @@ final class HTTPTransport: Sendable {
         tls: TLSConfiguration = .makeClientConfiguration(), proxy: ProxyServer?,
         obstacle: @escaping RemoteEndpoint.Obstacle = { nil }
     ) {
+        Self.firstDecoder
         self.obstacle = obstacle
         self.proxy = proxy
         self.url = url
