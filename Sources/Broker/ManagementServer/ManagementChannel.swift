@@ -27,8 +27,8 @@ struct ManagementChannel: HTTPChannelHandler {
     let settings: ManagementSettings
     let tls: ServerTLS?
 
-    /// Creates one decoder before any connection needs one. The Swift 6.3 runtime can crash if two event loops are the
-    /// first to use this generic class.
+    /// Creates one decoder before any connection needs one. Without this, the Swift 6.3 runtime has crashed while it
+    /// set up the decoder's generic class.
     private static let firstDecoder: Void = { _ = makeDecoder() }()
 
     init(api: ManagementAPI, settings: ManagementSettings, tls: ServerTLS?) {

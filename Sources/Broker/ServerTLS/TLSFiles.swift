@@ -39,7 +39,7 @@ struct TLSFiles: Sendable {
             // Send the names of the trusted authorities, so that a client with several certificates can pick one.
             configuration.sendCANameList = true
         }
-        // Never trust the system's authorities, because they sign certificates for anybody.
+        // Never trust the system's certificate authorities, because anyone can get a certificate from them.
         configuration.trustRoots = .certificates(authorities)
         context = try Self.makeContext(configuration, options)
         expiry = ServerTLS.Expiry(

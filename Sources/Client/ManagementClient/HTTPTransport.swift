@@ -49,8 +49,8 @@ final class HTTPTransport: Sendable {
     /// if such a request raced with that close, its result would be unknown.
     private static let idleTimeoutForChanges = TimeAmount.seconds(1)
 
-    /// Creates one decoder before any connection needs one. The Swift 6.3 runtime can crash if two event loops are the
-    /// first to use this generic class.
+    /// Creates one decoder before any connection needs one. Without this, the Swift 6.3 runtime has crashed while it
+    /// set up the decoder's generic class.
     private static let firstDecoder: Void = { _ = ByteToMessageHandler(HTTPResponseDecoder()) }()
 
     let limits: RemoteLimits

@@ -16,7 +16,7 @@ protocol MoveTarget: AnyObject, Sendable {
 
     func begin(for run: MoveRun) async throws(ClientError)
     func put(_ place: Placement, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, for run: MoveRun)
-    /// Drops any references to the run, and closes whatever the target has opened.
+    /// Drops any references to the run, and closes everything that the target has opened.
     func finish() async
 }
 

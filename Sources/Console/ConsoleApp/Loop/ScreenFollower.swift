@@ -14,7 +14,7 @@ struct ScreenFollower: Sendable {
     private var detail: DetailTarget?
     private var focus = Focus()
 
-    /// Returns the monitor commands for whatever has changed on the screen since the last call.
+    /// Returns the monitor commands for the changes on the screen since the last call.
     mutating func follow(_ state: ConsoleState) -> [MonitorCommand] {
         var commands: [MonitorCommand] = []
         let neededResources = state.dialog?.resources ?? []

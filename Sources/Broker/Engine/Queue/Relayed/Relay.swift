@@ -298,7 +298,7 @@ final class Relay {
         receiveDeferred(bytes)
     }
 
-    /// Parses whatever is left in `inbox`, followed by `bytes`. Resets the link to the home if a frame is malformed.
+    /// Parses the rest of `inbox`, then `bytes`. A malformed frame resets the link to the queue's home node.
     private func receiveDeferred(_ bytes: [UInt8]) {
         do throws(ClusterFrame.Failure) {
             try bytes.withUnsafeBufferPointer { bytes throws(ClusterFrame.Failure) in
